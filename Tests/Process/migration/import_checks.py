@@ -85,7 +85,8 @@ def memory_limits():
         file = aof(cluster, "SELECT 1", *(["SET", key, "v" * 10_000] for key in range(70)))
         Import(cluster, file).ends(0, "Done.")
     with target(resident_memory="64mi") as cluster:
-        refuses(cluster, 1, "--client-memory", aof(cluster, ["SET", "a", "v" * (4 << 20)]))
+        # The value exceeds the memory for queued commands.
+        Import(cluster, aof(cluster, ["SET", "a", "v" * (4 << 20)])).ends(0, "Done.")
         names = (["SET", f"{n:060000}", 1] for n in range(600))
         refuses(cluster, 1, "--resident-memory", aof(cluster, *names))
 

@@ -42,9 +42,12 @@ extension TargetLimits {
             return settings
         }
         self.init()
-        queuedBytes = Self.least("maxmemory-clients", of: members) / 4
         let active: Int = Self.least("raft_machine_version", of: Array(members.prefix(1)))
         version = min(version, MachineVersion(UInt32(clamping: active)))
+        // With large values, a long command counts as 64 KiB, so a batch fits the smallest `--client-memory`.
+        if version < StoreFeature.largeValues.version {
+            queuedBytes = Self.least("maxmemory-clients", of: members) / 4
+        }
         nodes[0].datasetBytes = Self.least("maxmemory", of: members)
         nodes[0].keyBytes = Self.least("resident_key_limit", of: members)
         for (field, what, command) in [
