@@ -32,17 +32,15 @@ enum MessageCommands: CommandFamily {
                 try workspace.forward(text, to: channel, in: &store)
                 return receivers(of: channel, isSharded: true, in: store)
             }
-            guard
-                let place = store.news.add(
-                    channel, text, isSharded: isSharded, of: store.logIndex,
-                    isLimited: !store.limits.areLifted)
-            else {
-                throw .tooManyMessages
-            }
             // The gateway counts the receivers, unless the reply goes to a script or to another group.
-            guard store.semantics.has(.clusterWideClients),
-                call.turn > 0 || store.sharding?.isRunningPart == true
-            else { return .published(place) }
+            let isCountedHere: Bool =
+                store.semantics.has(.clusterWideClients)
+                && (call.turn > 0 || store.sharding?.isRunningPart == true)
+            let number: UInt32 = try store.publish(
+                News.Message(
+                    channel: channel.bytes, text: text.bytes, isSharded: isSharded,
+                    isNumbered: !isCountedHere || store.semantics.lacks(.independentCommands)))
+            guard isCountedHere else { return .published(number) }
             return receivers(of: channel, isSharded: isSharded, in: store)
         }
     }

@@ -26,26 +26,28 @@ package final class News {
         package let text: [UInt8]
         /// True for `SPUBLISH`, whose channels have their own namespace.
         package let isSharded: Bool
+        /// True if a reply may refer to it, so that the gateway can fill in the number of receivers.
+        package let isNumbered: Bool
     }
 
     package let operations = OperatorNews()
 
-    private var messages: [Message] = []
-    /// The messages of earlier entries that were not taken yet. A standby applies many of its source's entries in one
-    /// entry.
-    private var earlierMessages: [Message] = []
-    private var earlierBytes: Int = 0
-    /// The index of the log entry that published `messages`.
-    private var index = LogIndex.zero
-    private var messageBytes = 0
+    @safe @exclusivity(unchecked) var messages: PublishedMessages = PublishedMessages()
+
+    // An entry can have any number of commands with many messages or changes. So that its memory stays bounded, the
+    // consumer gets what can no longer be undone before the entry ends. It must not access the store through its node.
+
+    /// Gets messages ahead of ``takeMessages()``. Without it, they are lost.
+    package var deliverEarly: (([Message], borrowing KVStore) -> Void)?
+    /// Gets change records that are about to be dropped, for their keyspace notifications, and ``announcedParts``.
+    package var announceEarly: (([UInt8], UInt64) -> Void)?
+    /// The number of earlier calls of ``announceEarly``.
+    @safe @exclusivity(unchecked) package private(set) var announcedParts: UInt64 = 0
 
     /// The ACL denials in scripts, each with the user that the script ran as.
     private var refusals: [(user: [UInt8], refusal: Refusal)] = []
     /// The maximum number of denials that are recorded until they are taken. Further ones are dropped.
     private static let mostRefusals = 16
-
-    /// The limit on the messages of one entry. It equals the maximum entry size, so only a script can exceed it.
-    static let mostMessageBytes = 64 << 20
 
     /// True while a consumer takes the changes after every entry. Otherwise no changes are recorded.
     @exclusivity(unchecked) package var isWatched = false
@@ -54,8 +56,10 @@ package final class News {
     /// The numbers of the records in `changes` within the log entry, counted from 0.
     @exclusivity(unchecked) private var numbers = 0..<0
     private var filled = Queue<Changes>()
-    /// How many times the records were dropped because there were too many.
-    private var overflowCount: Int = 0
+    /// The bytes of the records of the kind ``Change/Kind/unchanged``.
+    @safe @exclusivity(unchecked) private var unchangedBytes: Int = 0
+    /// The mark of the open ``Savepoint``.
+    @safe @exclusivity(unchecked) private var openMark: Mark?
 
     /// What the running command has reported for its keyspace notifications.
     @safe @exclusivity(unchecked) var hint: EventHint = EventHint()
@@ -90,62 +94,32 @@ package final class News {
         return trace
     }
 
-    /// Adds a published message. Unless the store is watched, this drops the messages of earlier entries.
-    /// - Returns: The message's position within the entry; nil if the entry's messages would exceed the size limit. The
-    ///   result is the same on all members.
-    func add(
-        _ channel: ByteView, _ text: ByteView, isSharded: Bool, of index: LogIndex,
-        isLimited: Bool = true
-    ) -> UInt32? {
-        if index != self.index {
-            if unsafe isWatched, !messages.isEmpty, earlierBytes < Self.mostMessageBytes {
-                earlierMessages += messages
-                earlierBytes += messageBytes
-            }
-            messages.removeAll()
-            self.index = index
-            messageBytes = 0
-        }
-        guard messageBytes + channel.count + text.count <= Self.mostMessageBytes || !isLimited
-        else { return nil }
-        messageBytes += channel.count + text.count
-        unsafe messages.append(
-            Message(channel: Array(channel.buffer), text: Array(text.buffer), isSharded: isSharded))
-        return UInt32(messages.count - 1)
-    }
-
-    func messageCount(of index: LogIndex) -> Int { index == self.index ? messages.count : 0 }
-
-    /// Withdraws the messages of a transaction that has been refused after its commands ran.
-    func dropMessages(after count: Int, of index: LogIndex) {
-        messages.removeLast(messageCount(of: index) - count)
-    }
-
     /// The amount of messages and changes that had been recorded at a ``Savepoint``.
-    struct Mark {
-        fileprivate let messageCount: Int
-        fileprivate let messageBytes: Int
-        fileprivate let partCount: Int
-        fileprivate let byteCount: Int
-        fileprivate let numbers: Range<Int>
-        fileprivate let overflowCount: Int
+    private struct Mark {
+        let publisher: CommandPosition
+        let messages: PublishedMessages.Tally
+        let partCount: Int
+        let byteCount: Int
+        let numbers: Range<Int>
     }
 
-    func mark(at index: LogIndex) -> Mark {
-        unsafe Mark(
-            messageCount: messageCount(of: index),
-            messageBytes: index == self.index ? messageBytes : 0, partCount: filled.count,
-            byteCount: changes.bytes.count, numbers: numbers, overflowCount: overflowCount)
+    /// Begins the messages and changes that may be withdrawn.
+    func mark(for publisher: CommandPosition) {
+        if filled.count > Self.mostParts { announceAndForget() }
+        openMark = unsafe Mark(
+            publisher: publisher, messages: messages.tally(of: publisher), partCount: filled.count,
+            byteCount: changes.bytes.count, numbers: numbers)
     }
 
-    /// Withdraws the messages and the changes that follow a mark of the same entry.
-    func withdraw(after mark: Mark, at index: LogIndex) {
-        dropMessages(after: mark.messageCount, of: index)
-        if index == self.index { messageBytes = mark.messageBytes }
-        guard overflowCount == mark.overflowCount else {
-            // If the entry had earlier changes, they have been dropped too, and watchers have to start over.
-            return mark.numbers.upperBound > 0 ? forget() : removeChanges()
-        }
+    /// Keeps or withdraws the messages and the changes that follow the mark.
+    func endMark(withdrawing: Bool) {
+        guard let mark = openMark.take(), withdrawing else { return }
+        messages.withdraw(
+            after: mark.messages.count, bytes: mark.messages.bytes, of: mark.publisher)
+        removeChanges(after: mark)
+    }
+
+    private func removeChanges(after mark: Mark) {
         if filled.count > mark.partCount {
             unsafe changes.bytes = filled[mark.partCount].bytes
             filled.removeLast(filled.count - mark.partCount)
@@ -155,11 +129,7 @@ package final class News {
     }
 
     /// Takes the messages of the entry that was applied last.
-    package func takeMessages() -> [Message] {
-        guard !messages.isEmpty || !earlierMessages.isEmpty else { return [] }
-        defer { (messages, earlierMessages, earlierBytes) = ([], [], 0) }
-        return earlierMessages.isEmpty ? messages : earlierMessages + messages
-    }
+    package func takeMessages() -> [Message] { messages.take() }
 
     func note(_ refusal: Refusal, of user: User) {
         if refusals.count < Self.mostRefusals { refusals.append((user.name, refusal)) }
@@ -210,7 +180,10 @@ package final class News {
         _ key: ByteView, _ deadline: Int64, in database: UInt8, by cause: Change.Cause
     ) {
         if recordsUnchanged == nil { recordsUnchanged = hasEventListeners() }
-        guard recordsUnchanged == true, filled.count < Self.mostParts / 4 else { return }
+        guard recordsUnchanged == true, unchangedBytes < Self.mostParts / 4 * Self.partBytes else {
+            return
+        }
+        unchangedBytes += Self.overhead + key.count
         append(
             .unchanged, key, nil, deadline, in: database,
             by: cause)
@@ -269,25 +242,33 @@ package final class News {
     /// The size at which a new part begins. A command may change millions of keys, and growing a single buffer would be
     /// slow.
     private static let partBytes = 256 << 10
-    /// The maximum number of parts for one entry. It is more than any consumer retains.
+    /// The maximum number of parts after a mark, and of those before it. It is more than any consumer retains.
     private static let mostParts = 256
 
     private func beginPart() {
-        if filled.count == Self.mostParts { return forget() }
         unsafe filled.append(Changes(bytes: takeBytes(), numbers: numbers))
         unsafe numbers = numbers.upperBound..<numbers.upperBound
+        guard filled.count - (openMark?.partCount ?? 0) > Self.mostParts else { return }
+        guard let openMark else { return announceAndForget() }
+        // These changes may yet be undone, so they cannot be announced.
+        removeChanges(after: openMark)
+        noteLoss()
     }
 
-    private func removeChanges() {
-        filled.removeAll()
-        unsafe changes.bytes.removeAll(keepingCapacity: true)
+    /// Passes the recorded changes on for their keyspace notifications, and drops them.
+    @inline(never)
+    private func announceAndForget() {
+        while let part = takeChanges() {
+            announceEarly?(part.bytes, announcedParts)
+            announcedParts += 1
+        }
         unsafe numbers = 0..<0
+        unchangedBytes = 0
+        noteLoss()
     }
 
-    /// Drops the recorded changes and marks every database as replaced, so that watchers resynchronize.
-    private func forget() {
-        overflowCount += 1
-        removeChanges()
+    /// Marks every database as replaced, so that watchers resynchronize.
+    private func noteLoss() {
         for database in 0..<KVStore.databaseCount { note(.replaced, in: UInt8(database)) }
     }
 
@@ -298,6 +279,7 @@ package final class News {
         guard unsafe !changes.bytes.isEmpty else { return nil }
         let taken = unsafe Changes(bytes: takeBytes(), numbers: numbers)
         unsafe numbers = 0..<0
+        unchangedBytes = 0
         return taken
     }
 

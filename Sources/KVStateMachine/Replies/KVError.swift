@@ -129,10 +129,10 @@ extension KVError {
         limit:
             "ERR XREAD and XREADGROUP accept at most \(StreamRequest.mostStreams) streams; read fewer streams at a time"
     )
-    /// The messages of one log entry have too many bytes together.
+    /// The messages of one script or transaction have too many bytes together.
     static let tooManyMessages = KVError(
         limit:
-            "ERR the messages published by one script exceed the limit of \(News.mostMessageBytes) bytes"
+            "ERR the messages published by one script exceed the limit of \(PublishedMessages.maximumBytes) bytes"
     )
 
     /// A command has the wrong number of arguments.

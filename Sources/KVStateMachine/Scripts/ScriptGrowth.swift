@@ -27,8 +27,7 @@ struct ScriptGrowth {
             initialBytes ?? bytes, max(Self.assuredBytes, limits.memory)
         )
         initialBytes = initial
-        let hasTooManyMessages: Bool =
-            store.news.messageCount(of: store.logIndex) > Self.maximumMessages
+        let hasTooManyMessages: Bool = store.publishedCount > Self.maximumMessages
         if hasTooManyMessages, command.spec.flags.contains(.pubsub) {
             return KVError("TOOLARGE a script may publish about \(Self.maximumMessages) messages")
         }

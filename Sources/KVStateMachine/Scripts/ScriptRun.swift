@@ -15,6 +15,8 @@ struct ScriptRun: StoreWork {
     private var database: UInt8
     private var hasWritten = false
     private var callCount: UInt32 = 0
+    /// What `TIME` has returned, in microseconds.
+    private var time: Int64?
     /// The remaining work of the long command that the script is waiting for.
     private var work: (any StoreWork)? { didSet { hasWork = work != nil } }
     /// True if `work` is set. Every command checks this flag, because reading `work` would copy it.
@@ -367,7 +369,7 @@ struct ScriptRun: StoreWork {
         switch command {
         case .ping where words.count == 1: return .marked(Array("PONG".utf8), .status)
         case .ping where words.count == 2, .echo: return .bytes(words[1])
-        case .time: return store.takeScriptTime()
+        case .time: return store.takeScriptTime(&time)
         case .select:
             guard let number = Int64(String(decoding: words[1], as: UTF8.self)) else {
                 throw .notAnInteger

@@ -124,7 +124,8 @@ private struct MoveSource {
             source: state.slots.group, slots: move.slots, time: store.now,
             revision: store.index.rawValue, logIndex: store.logIndex.rawValue,
             swappedAt: reportsSwap ? swappedAt : nil,
-            offset: store.clock.setting.offset == 0 ? nil : store.clock.setting.offset)
+            offset: store.clock.setting.offset == 0 ? nil : store.clock.setting.offset,
+            scriptTime: store.latestScriptTime == 0 ? nil : store.latestScriptTime)
         state.slots.outgoing?.stage = .released(handover)
         state.slots.owners.assign(move.slots, to: .elsewhere)
         state.slots.lastRelease = handover.logIndex

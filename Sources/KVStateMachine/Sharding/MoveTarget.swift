@@ -62,6 +62,7 @@ struct MoveTarget {
         let shift: Int64 = Self.timeShift(of: handover, in: store)
         // A key that had expired in the source must not come back.
         store.clock.time = max(store.clock.time, ClusterTime(milliseconds: handover.time + shift))
+        store.raiseScriptTime(to: handover.scriptTime ?? 0)
         if store.index.rawValue <= handover.revision {
             // The offset is negative if the log of a promoted group is longer than that of its source.
             store.revisionOffset &+= handover.revision + 1 - store.index.rawValue

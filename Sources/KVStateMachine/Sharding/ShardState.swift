@@ -94,6 +94,8 @@ package struct Handover: Codable, Equatable, Sendable {
     var swappedAt: UInt64?
     /// The source's ``ClockSetting/offset``; nil for 0.
     var offset: Int64?
+    /// The source's ``KVStore/latestScriptTime``; nil for 0.
+    var scriptTime: Int64?
 }
 
 /// The additional state that a store has once it is part of a sharded cluster.

@@ -175,6 +175,8 @@ struct TransactionProgress {
     /// True once a write has got `REPLYGONE`, which says that the transaction has run and only replies are missing.
     private var hasDroppedReply: Bool = false
     private var hasBegun: Bool = false
+    /// The ``KVStore/latestScriptTime`` before the first command.
+    private var scriptTime: Int64 = 0
     private var savepoint: TransactionSavepoint?
     /// Set when the commands have ended. An error undoes them.
     private var outcome: KVReply?
@@ -197,6 +199,7 @@ struct TransactionProgress {
     ) -> KVReply? {
         if !exchange(&hasBegun, with: true) {
             (store.scripting.transactionSteps, store.scripting.growth) = (0, ScriptGrowth())
+            scriptTime = store.latestScriptTime
             if scope == .whole || scope == .trial, store.semantics.has(.scriptRollback) {
                 savepoint = TransactionSavepoint(for: call, isPart: scope == .trial, in: store)
             }
@@ -210,9 +213,14 @@ struct TransactionProgress {
         if scope == .trial, outcome == nil { finalBytes = store.databases.datasetBytes }
         let isUndone: Bool = if case .error = reply { true } else { scope == .trial }
         var left: Int = max(1, steps)
-        if savepoint?.end(undoing: isUndone, &left, in: &store) ?? true { return reply }
-        outcome = reply
-        return nil
+        guard savepoint?.end(undoing: isUndone, &left, in: &store) ?? true else {
+            outcome = reply
+            return nil
+        }
+        if store.latestScriptTime != scriptTime, scope == .whole {
+            store.spendScriptTime(since: scriptTime)
+        }
+        return reply
     }
 
     private func setRunningPart(_ isRunning: Bool, in store: inout KVStore) {

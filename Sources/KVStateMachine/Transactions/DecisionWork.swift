@@ -42,7 +42,7 @@ struct DecisionWork: StoreWork {
         imports =
             step.participants.enumerated().flatMap { index, its in its.images.map { (index, $0) } }[
                 ...]
-        messageCount = store.news.messageCount(of: store.logIndex)
+        messageCount = store.publishedCount
         let hasScripts: Bool = step.part.commands.hasScriptItems
         workspace =
             hasScripts || !imports.isEmpty
@@ -71,7 +71,7 @@ struct DecisionWork: StoreWork {
         }
         store.databases.duplicateBytes = 0
         if let failure = workspace?.failure {
-            store.news.dropMessages(after: messageCount, of: store.logIndex)
+            store.news.messages.withdraw(after: messageCount, of: store.publisher)
             return StepApplier(state).end(step, with: failure, in: store)
         }
         marker.note(.transactionEnded, in: store.news)

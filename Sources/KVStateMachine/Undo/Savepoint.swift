@@ -8,12 +8,11 @@ struct Savepoint {
         case recording, undoing, discarding
     }
 
-    private let news: News.Mark
     private var phase: Phase = .recording
 
     /// Begins to record writes.
     init(in store: borrowing KVStore) {
-        news = store.news.mark(at: store.logIndex)
+        store.news.mark(for: store.publisher)
         store.databases.first.hook.isUndoable = true
     }
 
@@ -27,7 +26,7 @@ struct Savepoint {
                 if isUndone { layout.restore(&store.databases) } else { layout.commit() }
             }
             store.search.endSavepoint(undoing: isUndone, in: store.databases.first)
-            if isUndone { store.news.withdraw(after: news, at: store.logIndex) }
+            store.news.endMark(withdrawing: isUndone)
             phase = isUndone ? .undoing : .discarding
         }
         if phase == .undoing {

@@ -21,8 +21,10 @@ import Testing
         "SUNIONSTORE c s", "ZUNIONSTORE c 1 s", "SORT s STORE c", "PFADD c x",
     ])
     func `a pipeline adds none beyond the limit and its margin`(line: String) {
-        let answer = client.call("SETRANGE a 5999 x", "SETRANGE b 5999 x", line, "DEL a b c")
-        #expect(answer == ":6000|:6000|\(refusal)|:2")
+        // With this much room, the commands enter the log together.
+        #expect(client.call("CONFIG SET maxmemory 15000") == "+OK")
+        let answer = client.call("SETRANGE a 10999 x", "SETRANGE b 10999 x", line, "DEL a b c")
+        #expect(answer == ":11000|:11000|\(refusal)|:2")
     }
 
     @Test func `nor does a transaction, in whichever database`() {

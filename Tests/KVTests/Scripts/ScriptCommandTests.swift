@@ -23,7 +23,8 @@ extension StoreBench {
     /// Carries a command out in parts of so many steps.
     fileprivate func run(_ command: KVCommand, steps: Int) -> KVReply {
         let context = ApplyContext(
-            index: LogIndex(1), term: Term(1), now: ClusterTime(milliseconds: now), steps: steps)
+            index: LogIndex(1), term: Term(1), now: ClusterTime(milliseconds: now),
+            version: version, steps: steps)
         var reply = store.begin(command, context)
         while reply == nil { reply = store.proceed(steps) }
         return reply ?? .null

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import Testing
 
@@ -33,7 +34,8 @@ private func distinctCount(_ replies: [KVReply]) -> Int {
 @Suite struct `The time that scripts read` {
     private let kv: StoreBench = StoreBench()
 
-    @Test func `increases within an entry, a transaction and a script`() throws {
+    @Test func `increases within an entry and a transaction, and stands still in a script`() throws
+    {
         let script: KVCommand = try .script(readTime, keys: "k")
         let readOnly: KVCommand = try KVCommand(["EVAL_RO", readTime, "0"].map(\.bytes))
         let twice: KVCommand = try .script(
@@ -43,14 +45,13 @@ private func distinctCount(_ replies: [KVReply]) -> Int {
         ])
         #expect(
             replies[...1] + replies[2].elements + replies[3].elements
-                == integers(1_000_000_000...1_000_000_005))
+                == integers(1_000_000_000...1_000_000_004) + [.integer(1_000_000_004)])
         kv.pass(1)
         #expect(try kv.scriptTime() == .integer(1_000_001_000))
     }
 
-    @Test func `runs ahead after 1,000 readings in a millisecond, also in a restored store`() throws
-    {
-        _ = kv.apply(try .script("for i = 1, 1500 do redis.call('TIME') end", keys: "k"))
+    @Test func `stays ahead until the log has caught up, also in a restored store`() throws {
+        #expect(kv.apply(ScriptClock.command(after: 1_000_001_499)) == .ok)
         let restored: StoreBench = try StoreBench(restoring: kv.captured)
         for bench in [kv, restored] {
             bench.pass(1)
@@ -58,6 +59,35 @@ private func distinctCount(_ replies: [KVReply]) -> Int {
             bench.pass(1)
             #expect(try bench.scriptTime() == .integer(1_000_002_000))
         }
+    }
+
+    @Test(.slow) func `does not pass the expiry time of a key that the script sees`() throws {
+        let text: String = """
+            redis.call('SET', 'k', 1, 'PX', 1)
+            for i = 1, 1100 do redis.call('TIME') end
+            local t = redis.call('TIME')
+            return redis.call('PEXPIRETIME', 'k') * 1000 - (t[1] * 1000000 + t[2])
+            """
+        #expect(kv.apply(try .script(text, keys: "k")) == .integer(1000))
+    }
+
+    @Test(.slow) func `takes the time for expiry along when an entry has very many scripts`() throws
+    {
+        try kv.run("SET k 1 PX 1")
+        try kv.run("SET later 1 PX 2")
+        let block: KVCommand = KVCommand(
+            atomically: Array(repeating: try .script(readTime, keys: "k"), count: 700))
+        let replies: [KVReply] = kv.applyEntry(
+            [block, block, block, try .line("EXISTS k"), try .line("PTTL later")])
+        #expect(replies[2].elements.last == .integer(1_000_002_099))
+        #expect(replies[3...] == [.integer(0), .integer(1)])
+    }
+
+    @Test func `shortens no TTL when it is ahead because of another clock`() throws {
+        try kv.run("SET k 1 PX 100")
+        #expect(kv.apply(ScriptClock.command(after: 1_000_500_000)) == .ok)
+        _ = kv.apply(KVCommand(atomically: [try .script(readTime, keys: "k")]))
+        #expect(try kv.run("PTTL k") == .integer(100))
     }
 
     @Test func `is part of the state hash`() throws {
@@ -96,17 +126,21 @@ private func distinctCount(_ replies: [KVReply]) -> Int {
 }
 
 @Suite struct `The time that scripts read across groups` {
-    /// The second reading depends on the reply to the first call, so it needs a further round.
+    /// The second script depends on the reply to a call of the first, so it needs a further round.
     @Test func `is the same in all rounds, and no other script gets it`() throws {
         let bench: TransactionBench = try TransactionBench()
         try bench.one("SADD {b}s " + (0..<200).map { "m\($0)" }.joined(separator: " "))
-        let text: String = """
-            local function read() local t = redis.call('TIME') return t[1] .. string.format('%06d', t[2]) end
-            local times = {read()}
-            if redis.call('SADD', KEYS[2], times[1], 'm1') == 1 then times[2] = read() end
-            return {times, redis.call('SADD', KEYS[2], times[#times])}
+        let read: String =
+            "local t = redis.call('TIME') local time = t[1] .. string.format('%06d', t[2])"
+        let texts: [String] = [
+            "\(read) redis.call('SET', KEYS[1], redis.call('SADD', KEYS[2], time, 'm1')) return time",
             """
-        var attempt: TransactionBench.Attempt = try bench.attempt(.script(text, keys: "a {b}s"))
+            if redis.call('GET', KEYS[1]) ~= '1' then return end
+            \(read) return {time, redis.call('SADD', KEYS[2], time)}
+            """,
+        ]
+        var attempt: TransactionBench.Attempt = try bench.attempt(
+            KVCommand(atomically: try texts.map { try .script($0, keys: "a {b}s") }))
         var reply: KVReply = try attempt.prepare() ?? attempt.decide()
         var others: [Int64] = []
         while attempt.beginRound(after: reply), others.count < 8 {
@@ -114,7 +148,8 @@ private func distinctCount(_ replies: [KVReply]) -> Int {
             others.append(bench["a"].leader.store.latestScriptTime)
             reply = try attempt.prepare() ?? attempt.decide()
         }
-        let times: [KVReply] = try attempt.complete().elements[0].elements
+        let replies: [KVReply] = try attempt.complete().elements
+        let times: [KVReply] = [replies[0], replies[1].elements[0]]
         try #require(others.count == 2)
         #expect(times == [.text("\(others[0] - 1)"), .text("\(others[0] + 1)")])
         #expect(others[1] == others[0] + 2)
@@ -130,6 +165,45 @@ private func distinctCount(_ replies: [KVReply]) -> Int {
         }
         #expect(times == integers(2_000_000_000...2_000_000_004))
         bench.check()
+    }
+
+    @Test(arguments: [0, 1] as [UInt8])
+    func `increases for a key whose slot or database moves`(database: UInt8) throws {
+        let (source, target): (GroupBench, GroupBench) = try (.directory(), .dataGroup(1))
+        (source.disturbance, target.disturbance) = (.restore, .restore)
+        let slot: UInt16 = DatabaseKey("k".bytes, in: database).slot
+        let script: KVCommand = try KVCommand.script(readTime, keys: "k").withCall(at: 0) {
+            KVCommand($0.moved(to: database))
+        }
+        let move: MoveBench = try MoveBench(slot...slot, from: source, to: target)
+        try source.require(ScriptClock.command(after: (source.leader.now + 500) * 1000))
+        _ = try source.run(script)
+        let last: Int64 = source.leader.store.latestScriptTime
+        try move.finish()
+        #expect(try target.run(script) == .integer(last + 1))
+    }
+}
+
+@Suite struct `The limit on messages` {
+    private let kv: StoreBench = StoreBench()
+
+    private func publishing(mebibytes count: Int) throws -> KVCommand {
+        let text: String = "for i = 1, \(count) do redis.call('PUBLISH', '', ARGV[1]) end return 1"
+        return try KVCommand(
+            ["EVAL".bytes, text.bytes, "0".bytes, [UInt8](repeating: 0, count: 1 << 20)])
+    }
+
+    @Test(.slow) func `applies to each command, whose messages do not pile up`() throws {
+        var delivered: [Int] = []
+        kv.store.news.deliverEarly = { messages, _ in delivered.append(messages.count) }
+        let replies: [KVReply] = kv.applyEntry(try [40, 40, 65, 64].map(publishing))
+        #expect(replies.map(\.isError) == [false, false, true, false])
+        #expect(delivered + [kv.store.news.takeMessages().count] == [40, 40, 64])
+    }
+
+    @Test(.slow) func `applies to the whole entry before machine version 17`() throws {
+        kv.version = MachineVersion(16)
+        #expect(kv.applyEntry(try [40, 40].map(publishing)).map(\.isError) == [false, true])
     }
 }
 

@@ -51,13 +51,15 @@ struct PreparedCommitTests {
         #expect(try cluster.one(sort).isError)
     }
 
-    @Test(.slow) func `the earlier messages of its entry do not stop a commit`() throws {
+    @Test(.slow) func `the limit on messages does not stop a commit`() throws {
         let replies = try commit("SPUBLISH b text") {
             for bench in [cluster["b"].leader, cluster["b"].follower] {
-                let next = LogIndex(bench.index + 1)
-                [UInt8](repeating: 0, count: News.mostMessageBytes).withView {
-                    #expect(bench.store.news.add(.empty, $0, isSharded: true, of: next) != nil)
-                }
+                let next = CommandPosition(index: LogIndex(bench.index + 1), offset: 0)
+                let text = [UInt8](repeating: 0, count: PublishedMessages.maximumBytes)
+                _ = bench.store.news.messages.begin(next, keepsEarlierEntries: false)
+                _ = try bench.store.news.messages.add(
+                    News.Message(channel: [], text: text, isSharded: true, isNumbered: false),
+                    isLimited: true)
             }
         }
         #expect(replies == [.integer(1), .integer(0)])

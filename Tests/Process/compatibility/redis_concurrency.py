@@ -6,6 +6,7 @@
   the transactions, and Redis must give the same replies in that order.
 - Times and random draws cannot be equal. Both servers must pass the same checks instead.
 - At the memory limit, transactions stay whole, and both servers refuse the same commands.
+  A pipeline takes kvd past the limit by at most one command for each group.
 """
 
 # [test]
@@ -19,6 +20,8 @@
 # arguments.release = "--seed {seed} --depth 1000"
 
 import itertools
+import json
+import re
 import shlex
 from concurrent.futures import ThreadPoolExecutor
 
@@ -27,15 +30,16 @@ import wire
 from cluster import expect, wait_until
 from command_templates import COMBINATIONS, COMMON, REDIS_ONLY, Generator
 from differential import KEY, UNBATCHED, Batch, differences, reference, with_batches
-from proxied import IS_SHARDED, any_cluster
+from proxied import IS_SHARDED, any_cluster, group_count
 from reply_comparison import Wire3
 from script import run, say
 
 CONNECTIONS = 24
 MEMORY_LIMIT = 16 << 20
 TEMPLATES = [it for it in COMMON + REDIS_ONLY + COMBINATIONS if it not in UNBATCHED]
-#: At the memory limit, Redis refuses these commands even if they would add nothing, and kvd does not.
-LENIENT = ("GEORADIUS ", "GEORADIUSBYMEMBER ", "BLMOVE ", "BRPOPLPUSH ")
+#: What kvd does for a blocking move: it waits for an element before it checks the memory limit.
+MOVE_IF_FILLED = """if redis.call('EXISTS', KEYS[1]) == 0 then return {ok = 'TIMEOUT'} end
+return redis.pcall(unpack(ARGV))"""
 #: Adds the time to each of its keys, and returns it.
 STAMP = """local time = redis.call('TIME')
 local microseconds = time[1] * 1000000 + time[2]
@@ -74,10 +78,10 @@ def expect_same(what, commands, expected, found):
             )
 
 
-def own_pipeline(seed, number, depth, templates=TEMPLATES, is_wanted=bool):
+def own_pipeline(seed, number, depth, is_wanted=bool):
     """Random commands on keys that no other connection uses."""
     generator = Generator(seed * CONNECTIONS + number)
-    cases = [(it, generator.command(it)) for it in generator.random.choices(templates, k=depth)]
+    cases = [(it, generator.command(it)) for it in generator.random.choices(TEMPLATES, k=depth)]
     for _, command in cases:
         command[1:] = [f"{it}:{number}" if KEY.fullmatch(it) else it for it in command[1:]]
     cases = [case for case in cases if is_wanted(case[1])]
@@ -86,7 +90,6 @@ def own_pipeline(seed, number, depth, templates=TEMPLATES, is_wanted=bool):
 
 def valid_pipelines(seed, depth):
     """Pipelines without invalid arguments, which kvd reports before `-OOM` and Redis after it."""
-    templates = [it for it in TEMPLATES if not it.startswith(LENIENT)]
     with reference("redis-server") as port, Wire3(port) as judge:
 
         def is_valid(command):
@@ -95,12 +98,34 @@ def valid_pipelines(seed, depth):
             replies = str([judge.receive() for _ in range(3)])
             return "-ERR" not in replies and "-WRONGTYPE" not in replies
 
-        return [own_pipeline(seed, it, depth, templates, is_valid) for it in range(CONNECTIONS)]
+        return [own_pipeline(seed, it, depth, is_valid) for it in range(CONNECTIONS)]
 
 
-def compare_pipelines(what, redis, members, pipelines):
+def as_read(command):
+    """Gives a GEORADIUS that stores nothing the name under which a full Redis accepts it."""
+    if command[0] in ("GEORADIUS", "GEORADIUSBYMEMBER") and "STORE" not in command:
+        return [f"{command[0]}_RO", *command[1:]]
+    return command
+
+
+def for_full_redis(pipeline):
+    """Rewrites the calls that add nothing, but that Redis refuses by their command's name."""
+    is_queued = False
+    for command in pipeline:
+        is_queued = command[0] == "MULTI" or (is_queued and command[0] != "EXEC")
+        if command[0] == "EVAL" and isinstance(command, Batch):
+            yield [*command[:-1], json.dumps(list(map(as_read, command.commands)))]
+        elif command[0] in ("BLMOVE", "BRPOPLPUSH") and not is_queued:
+            yield ["EVAL", MOVE_IF_FILLED, 1, command[1], *command]
+        else:
+            yield as_read(command)
+
+
+def compare_pipelines(what, redis, members, pipelines, for_redis=list):
     """Returns kvd's replies."""
-    expected, found = send_all([redis], pipelines), send_all(members, pipelines)
+    expected = send_all([redis], [list(for_redis(it)) for it in pipelines])
+    expected = [[("null array",) if it == "+TIMEOUT" else it for it in own] for own in expected]
+    found = send_all(members, pipelines)
     for number, case in enumerate(zip(pipelines, expected, found, strict=True)):
         expect_same(f"{what}, connection {number}", *case)
     say(f"{what}: {sum(map(len, found)):,} replies equal those of Redis")
@@ -149,6 +174,13 @@ def check_times(name, ports):
         times = list(map(int, send(ports[0], [["LRANGE", f"times:{key}", 0, -1]])[0]))
         expect(len(times) >= 120, f"{name}: only {len(times)} scripts have run")
         expect(is_increasing(times), f"{name}: the scripts on one key read the times {times[:20]}")
+    # More calls than a millisecond has microseconds.
+    text = """redis.call('SET', KEYS[1], 1, 'PX', 2)
+        for i = 1, 5000 do redis.call('TIME') end
+        local time = redis.call('TIME')
+        return redis.call('PEXPIRETIME', KEYS[1]) - time[1] * 1000 - math.floor(time[2] / 1000)"""
+    left = send(ports[0], [["EVAL", text, 1, "times:expiring"]])[0]
+    expect(left >= 0, f"{name}: a script sees a key {-left} ms after its expiry time")
     say(f"{name}: each script reads a later time than those before it")
 
 
@@ -190,6 +222,26 @@ def check_draws(name, ports):
     say(f"{name}: {len(forms) + 1} ways to draw give independent elements")
 
 
+def fill_memory(port):
+    """Fills the last 100 kB with one pipeline of small writes."""
+
+    def figure(name):
+        return int(re.search(rf"{name}:(\d+)", str(send(port, [["INFO", "memory"]]))).group(1))
+
+    wait_until("the limit applies", lambda: figure("maxmemory") == MEMORY_LIMIT, 30)
+    for name, *rest in (["SET", "v"], ["XADD", "*", "f", "v"], ["PFADD", "v"]):
+        send(port, [["SETRANGE", "ballast", MEMORY_LIMIT - 100_000, "x"]])
+        replies = send(port, [[name, number, *rest] for number in range(3000)])
+        excess = figure("used_memory") - MEMORY_LIMIT
+        expect(
+            str(replies[-1]).startswith("-OOM") and -40 <= excess <= 150 * group_count(),
+            f"a pipeline of {name} ends {excess} bytes above the limit, with {replies[-1]}",
+        )
+        send(port, [["FLUSHALL"]])
+        wait_until("the memory is free", lambda: figure("used_memory") < 100, 30)
+    say("kvd: a pipeline stops at the memory limit")
+
+
 def pass_memory_limit(name, ports):
     """Passes the limit in the middle of many transactions."""
     block = [["MULTI"], ["INCR", "debits"], ["INCRBYFLOAT", "balance", -1]]
@@ -220,6 +272,7 @@ def body(options):
         members = [member.client_port for member in cluster.members]
         servers = {"Redis": [redis], "kvd": members}
 
+        fill_memory(members[0])
         pipelines = [own_pipeline(seed, it, depth) for it in range(CONNECTIONS)]
         compare_pipelines("pipelines", redis, members, pipelines)
         compare_transactions(redis, members, seed, depth)
@@ -235,7 +288,9 @@ def body(options):
         for name, ports in servers.items():
             pass_memory_limit(name, ports)
         pipelines = valid_pipelines(seed + 1, depth)
-        replies = compare_pipelines("at the memory limit", redis, members, pipelines)
+        replies = compare_pipelines(
+            "at the memory limit", redis, members, pipelines, for_full_redis
+        )
         expect(any(str(it).startswith("-OOM") for it in replies), "no command was refused")
         cluster.wait_equal()
 

@@ -236,7 +236,7 @@ package final class BackEnd {
     private func stateWasReplaced(by store: borrowing KVStore) {
         store.news.hasEventListeners = { [weak eventListeners] in eventListeners?.exist == true }
         store.report(activeVersion: member.view.machineVersion)
-        events.restart(from: store)
+        events.restart(from: store, for: self)
         member.indexes.stateWasReplaced(by: store, at: member.now)
     }
 

@@ -18,7 +18,8 @@ struct EntryEvents {
         through service: GroupService?
     ) {
         var isInParts: Bool = false
-        var position: KeyEventPositions.Position = KeyEventPositions.Position(index: index.rawValue)
+        var position: KeyEventPositions.Position = KeyEventPositions.Position(
+            index: index.rawValue, batch: store.news.announcedParts)
         let hasUnchanged: Bool = store.news.takeHasUnchanged()
         while let all = store.news.takeChanges() {
             if let changes = hasUnchanged ? all.withoutUnchanged : all {
@@ -38,9 +39,20 @@ struct EntryEvents {
     }
 
     /// Starts over after a snapshot, which has no record of changes or messages.
-    func restart(from store: borrowing KVStore) {
+    func restart(from store: borrowing KVStore, for backEnd: BackEnd) {
         while store.news.takeChanges() != nil {}
         store.news.isWatched = true
+        store.news.deliverEarly = { [weak backEnd] messages, store in
+            backEnd?.service?.relay(messages, of: store)
+            backEnd?.pubSub.publish(messages, isEarly: true)
+        }
+        store.news.announceEarly = { [weak backEnd] changes, batch in
+            guard let backEnd else { return }
+            let index: UInt64 = backEnd.member.appliedIndex.next.rawValue
+            backEnd.pubSub.publishKeyEvents(changes)
+            backEnd.service?.relayKeyEvents(
+                changes, at: KeyEventPositions.Position(index: index, batch: batch))
+        }
         pubSub.publish([])
         watchers.restartHistory()
         blocked.checkAllKeys(of: store)

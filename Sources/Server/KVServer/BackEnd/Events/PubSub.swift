@@ -20,8 +20,10 @@ final class PubSub {
     private let member: MemberState
     private let memory: ClientMemory
     private let reads: ReadBatcher
-    /// The channel of each message of the last applied entry, and the number of its receivers on this member.
+    /// The channel of each numbered message of the last applied entry, and the number of its receivers on this member.
     private var receivers: [(channel: [UInt8], isSharded: Bool, count: Int64)] = []
+    /// True if `receivers` is that of the entry that is being applied.
+    private var isWithinEntry: Bool = false
     private var held: HeldMessages = HeldMessages()
     /// The shard channels of the clients of links, by client id.
     private var linkedNames: [UInt64: Set<[UInt8]>] = [:]
@@ -102,11 +104,14 @@ final class PubSub {
     }
 
     /// Sends the messages of the entry that has just been applied.
+    /// - Parameter isEarly: True if the entry is still being applied, so that more of its messages may follow.
     @inline(__always)
-    func publish(_ messages: [News.Message]) {
-        if !receivers.isEmpty { receivers.removeAll(keepingCapacity: true) }
+    func publish(_ messages: [News.Message], isEarly: Bool = false) {
+        if !receivers.isEmpty, !isWithinEntry { receivers.removeAll(keepingCapacity: true) }
+        isWithinEntry = isEarly
         for message in messages {
-            receivers.append((message.channel, message.isSharded, send(message)))
+            let count: Int64 = send(message)
+            if message.isNumbered { receivers.append((message.channel, message.isSharded, count)) }
         }
     }
 

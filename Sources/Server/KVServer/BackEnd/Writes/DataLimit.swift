@@ -20,6 +20,8 @@ final class DataLimit {
 
     private let member: MemberState
     private let writes: WriteBatcher
+    /// The bytes that this member's commands in flight may add to the data.
+    private var growth: Int = 0 { didSet { shared?.growth = growth } }
     /// The number of batches before the latest one that got a limit for its entry.
     private var boundedBatch: UInt64?
     /// The smallest limit of the other members.
@@ -41,6 +43,7 @@ final class DataLimit {
         keys = KeyLimit(own: member.options.dataset.maximumKeyBytes)
         keys.evicts = member.options.dataset.evictsAtKeyLimit
         policy = member.options.dataset.evictionPolicy
+        writes.releaseGrowth = { [weak self] in self?.growth -= $0 }
     }
 
     /// This member's own settings.
@@ -92,6 +95,20 @@ final class DataLimit {
 
     /// In a sharded cluster it is true while a node has a limit, because the answer depends on the group.
     var mayBeExceeded: Bool { configured != nil && (member.view.routing != nil || isExceeded) }
+
+    /// Counts what a command may add, until its batch has been applied. Call it before the command enters the batch.
+    func reserve(for command: CommandID, _ arguments: UnsafeRawBufferPointer) {
+        let bytes: Int = member.node.inspect { unsafe $0.expectedGrowth(of: command, arguments) }
+        growth += bytes
+        writes.add(growth: bytes)
+    }
+
+    /// Returns what the commands in flight may add to ``usedBytes``, which must be read afterwards.
+    ///
+    /// It includes the node's other groups, except while this one has nothing in flight whose end would resume a client.
+    func readGrowthInFlight() -> Int {
+        growth == 0 ? 0 : growth + (shared?.readGrowthOfOthers() ?? 0)
+    }
 
     /// Takes the limits from the replicated state.
     @inline(__always)

@@ -72,40 +72,63 @@ final class WriteAdmission {
             return step
         }
         if member.hasLostValues, unsafe refusesForLostValue(command, bytes, ticket) { return .done }
+        if command.makesDataGrow,
+            member.refusesGrowth || dataLimit.effective != nil || dataLimit.effectiveKeys != nil
+        {
+            return unsafe proposeWithinLimits(command, details, bytes, reservation, ticket)
+        }
+        guard prepare(for: command, reservation, of: client) else { return .wait }
+        unsafe writes.append(command, details, bytes, header: nil, reservation, ticket)
+        return .done
+    }
+
+    /// Proposes or refuses a command that makes the data grow, while that is limited.
+    @inline(never)
+    private func proposeWithinLimits(
+        _ command: LogCommand, _ details: LogDetails?, _ bytes: UnsafeRawBufferPointer,
+        _ reservation: WriteBatcher.Reservation, _ ticket: Ticket
+    ) -> Step {
+        let arguments = unsafe UnsafeRawBufferPointer(rebasing: bytes[LogCommand.headerBytes...])
+        let mayRestrict: Bool = unsafe mayRestrict(command, details, bytes)
         var header: CommandID?
-        if command.makesDataGrow, member.refusesGrowth || dataLimit.effective != nil,
-            let step = unsafe checkDataLimits(
-                command, mayRestrict: mayRestrict(command, details, bytes),
-                byteCount: bytes.count, ticket,
-                header: &header)
+        if member.refusesGrowth || dataLimit.effective != nil,
+            let step = checkDataLimits(
+                command, mayRestrict: mayRestrict, byteCount: bytes.count, ticket, header: &header)
         {
             return step
         }
-        if command.makesDataGrow, header == nil, dataLimit.effectiveKeys != nil,
+        if header == nil, dataLimit.effectiveKeys != nil,
             let step = unsafe checkKeyLimit(
-                command, mayRestrict: mayRestrict(command, details, bytes), bytes, ticket,
-                header: &header)
+                command, mayRestrict: mayRestrict, bytes, ticket, header: &header)
         {
             return step
         }
         let needsBan: Bool = header != nil && Self.needsBan(command, details)
         if needsBan, !writes.fitsOneEntry(bytes.count, afterBatch: true) {
-            inFlight.awaitRelease(client)
+            inFlight.awaitRelease(ticket.client)
             return .wait
         }
-        if reservation.answerBytes > 0, !memory.reserve(reservation.answerBytes, for: client) {
-            return .wait
-        }
-        if command.expands { dataLimit.prepareForExpansion() }
+        guard prepare(for: command, reservation, of: ticket.client) else { return .wait }
         if needsBan {
             header = nil
-            unsafe writes.append(
-                own: GrowthBan.command(
-                    for: command.id,
-                    UnsafeRawBufferPointer(rebasing: bytes[LogCommand.headerBytes...])))
+            unsafe writes.append(own: GrowthBan.command(for: command.id, arguments))
+        } else if header == nil, dataLimit.effective != nil {
+            unsafe dataLimit.reserve(for: command.id, arguments)
         }
         unsafe writes.append(command, details, bytes, header: header, reservation, ticket)
         return .done
+    }
+
+    /// - Returns: False if the command has to wait for memory. Otherwise it must be proposed now.
+    @inline(__always)
+    private func prepare(
+        for command: LogCommand, _ reservation: WriteBatcher.Reservation, of client: Client
+    ) -> Bool {
+        if reservation.answerBytes > 0, !memory.reserve(reservation.answerBytes, for: client) {
+            return false
+        }
+        if command.expands { dataLimit.prepareForExpansion() }
+        return true
     }
 
     /// False if the member may refuse the command, or is unlikely to commit it soon.
@@ -226,14 +249,18 @@ final class WriteAdmission {
     ) -> Step? {
         var text = ErrorText.diskFull
         if !member.refusesGrowth, let limit = dataLimit.effective {
-            let size = dataLimit.usedBytes + byteCount
-            let fits: Bool = size + inFlight.bytes <= limit
+            let growth: Int = dataLimit.readGrowthInFlight()
+            let used: Int = dataLimit.usedBytes
+            let size: Int = used + byteCount
+            // The command's bytes have to fit, and the commands in flight must not have passed the limit before it.
+            let expected: Int = max(size + inFlight.bytes, used + growth)
+            let fits: Bool = expected <= limit
             let expectsRoom: Bool =
                 (!fits || evictor.requests?.isBusy == true)
                 && evictor.askNode(for: byteCount, at: dataLimit.shared?.data)
             if fits { return nil }
             let freed = evictor.makeRoom(for: byteCount)
-            if size + inFlight.bytes - freed <= limit { return nil }
+            if expected - freed <= limit { return nil }
             // Whether the commands in flight need the free space is known once they have been applied. After a failed eviction
             // the command does not wait for another, so that its client gets a reply while there is no leader.
             guard !expectsRoom, size - freed > limit, freed == 0 || evictor.hasFailed else {

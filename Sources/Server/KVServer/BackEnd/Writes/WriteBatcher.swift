@@ -37,6 +37,8 @@ final class WriteBatcher {
     var observeOutcome: ((Ticket, LogIndex?) -> Void)?
     /// Delays the reply to a change of users; see ``PermissionFence/awaitMembers(_:)``.
     var awaitMembers: ((@escaping () -> Void) -> Void)?
+    /// Gets the bytes of ``add(growth:)`` when their batch has finished.
+    var releaseGrowth: ((Int) -> Void)?
     var scripts = ScriptLimit()
     private(set) var progress: CommitProgress = CommitProgress()
     var stamper: BatchStamper = BatchStamper()
@@ -83,6 +85,7 @@ final class WriteBatcher {
         var answerBytes = 0
         var longCommands = 0
         var scriptTime = 0
+        var growth: Int = 0
         var isLarge: Bool = false
     }
 
@@ -105,6 +108,8 @@ final class WriteBatcher {
     func fitsOneEntry(_ byteCount: Int, afterBatch: Bool) -> Bool {
         byteCount + (afterBatch ? round.byteCount : 0) <= batch.chunkBytes / 2
     }
+
+    func add(growth: Int) { round.growth += growth }
 
     /// When the batch is due, if it waits for more commands.
     var deadline: MonotonicTime? { groupCommit.deadline }
@@ -306,6 +311,7 @@ final class WriteBatcher {
             if !hasFailed { lease.confirm(asOf: round.submittedAt) }
             answerBytes -= round.answerBytes
             longCommands -= round.longCommands
+            if round.growth > 0 { releaseGrowth?(round.growth) }
             inFlight.release(round.byteCount)
             if round.isLarge { inFlight.setLargeBytes(0) }
             if round.scriptTime > 0 { scripts.release(round.scriptTime) }

@@ -44,14 +44,15 @@ final class GroupCalls {
     /// Proposes a command in a group. Commands that go through one node take effect in order.
     /// - Parameters:
     ///   - command: nil to count the keys instead.
+    ///   - orderTime: The store's order time, from a caller that runs while an entry is applied.
     ///   - completion: Called later, with nil if the command has failed or its outcome is unknown.
     func call(
         _ group: GroupNumber, on node: MemberID? = nil, _ command: KVCommand?,
-        timeout: UInt64 = GroupCalls.timeout,
+        after orderTime: Int64? = nil, timeout: UInt64 = GroupCalls.timeout,
         completion: @escaping (KVReply?) -> Void
     ) {
         // The caller may have seen an entry that is not completely applied.
-        switchboard.clock.observe(member.node.inspect { $0.orderTime })
+        switchboard.clock.observe(orderTime ?? member.node.inspect { $0.orderTime })
         // The local node refuses a group that it lacks.
         let node: MemberID = node ?? self.node(of: group) ?? switchboard.node
         switchboard.send(.call(add(to: node, timeout, completion), group, command), to: node)

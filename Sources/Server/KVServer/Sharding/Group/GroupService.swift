@@ -21,7 +21,6 @@ final class GroupService {
     private var steward: GroupSteward
     private var gate: ReplyGate
     private var clock: GroupClock = GroupClock()
-    /// True once every node supports the offsets of ``GroupClock``.
     private let memory: ReplicaMemory
     let victims: VictimChooser
     /// In the order in which they were opened.
@@ -307,12 +306,13 @@ final class GroupService {
         resolver.applied()
         memory.measure(store)
         victims.times.record(store, isNext: isNext)
-        // Only one member ever passes an entry's messages on: its term's leader.
-        guard !messages.isEmpty, group != .directory, store.commandTerm == ledTerm else { return }
-        let relay: MessageRelay = MessageRelay(calls: calls)
-        for message in messages where MessageRelay.isForOtherGroup(message, than: store.slots) {
-            if gate.isClosed { gate.postpone { relay.send(message) } } else { relay.send(message) }
-        }
+        if !messages.isEmpty { relay(messages, of: store) }
+    }
+
+    /// Only one member ever passes an entry's messages on: its term's leader.
+    func relay(_ messages: [News.Message], of store: borrowing KVStore) {
+        guard group != .directory, store.commandTerm == ledTerm else { return }
+        MessageRelay(calls: calls).send(messages, of: store, through: &gate)
     }
 
     /// Keyspace notifications show a write as its reply does, so they wait for a backup too.

@@ -7,6 +7,8 @@ internal import Synchronization
 final class NodeMemory: Sendable {
     private let ledger: Mutex<MemoryLedger>
     private let changes: Atomic<Int> = Atomic(0)
+    /// The sum of ``ReplicaMemory/growth`` of the node's replicas.
+    let growth: Atomic<Int> = Atomic(0)
 
     init(node: MemberID) { ledger = Mutex(MemoryLedger(node: node)) }
 

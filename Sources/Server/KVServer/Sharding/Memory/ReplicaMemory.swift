@@ -2,6 +2,7 @@
 
 internal import KVStateMachine
 internal import Raft
+internal import Synchronization
 
 /// Records one replica's size in its node's ledger, and knows how full the nodes of its group are.
 final class ReplicaMemory {
@@ -9,6 +10,10 @@ final class ReplicaMemory {
     private(set) var data: MemoryLevel?
     private(set) var keys: MemoryLevel?
     private(set) var usage: ReplicaUsage
+    /// The bytes that the replica's commands in flight may add.
+    var growth: Int = 0 { didSet { shareGrowth() } }
+    /// The part of the node's sum that is from this replica.
+    private var sharedGrowth: Int = 0
     private let member: MemberState
     private let node: NodeMemory
     /// False until a node has had a limit. Nothing is measured before.
@@ -32,6 +37,19 @@ final class ReplicaMemory {
         guard let data else { return nil }
         let size: Int = max(usage.size.data, node.read { $0.newestSize(of: usage.group).data })
         return max(1, min(data.free, data.limit - size) + size)
+    }
+
+    /// Returns what the node's other replicas may add, and updates the levels, which then show what they have added.
+    func readGrowthOfOthers() -> Int {
+        defer { readLevels() }
+        return node.growth.load(ordering: .acquiring) - sharedGrowth
+    }
+
+    /// The commands of a group without a leader must not hold up the other groups.
+    private func shareGrowth() {
+        let bytes: Int = isActive && usage.role != .leaderless ? growth : 0
+        guard bytes != sharedGrowth else { return }
+        node.growth.wrappingAdd(bytes - exchange(&sharedGrowth, with: bytes), ordering: .releasing)
     }
 
     func activate() {
@@ -70,6 +88,7 @@ final class ReplicaMemory {
         usage.reads = UInt8(UInt64.bitWidth - (reads - oldReads).leadingZeroBitCount)
         usage.role = role
         node.change { $0.record(usage, owners: owners) }
+        shareGrowth()
         readLevels()
     }
 
@@ -95,6 +114,7 @@ final class ReplicaMemory {
 
     func close() {
         (isActive, owners) = (false, nil)
+        shareGrowth()
         node.change { $0.remove(usage.group) }
     }
 }

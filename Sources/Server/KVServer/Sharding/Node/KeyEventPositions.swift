@@ -7,7 +7,7 @@ internal import Raft
 struct KeyEventPositions {
     struct Position {
         let index: UInt64
-        /// Counts the batches of one entry's events.
+        /// Increases with each batch of one entry's events.
         var batch: UInt64 = 0
     }
 
