@@ -234,15 +234,15 @@ package struct CommandCall {
         var at = 0
         var count = 0
         while at < arguments.count {
-            guard arguments.count - at >= Self.lengthBytes else { return false }
+            guard arguments.count &- at >= Self.lengthBytes else { return false }
             let length = Int(arguments.load(UInt32.self, at: at))
-            at += Self.lengthBytes
-            count += 1
-            guard length <= arguments.count - at,
+            at &+= Self.lengthBytes
+            count &+= 1
+            guard length <= arguments.count &- at,
                 length <= KVStore.maximumKeyBytes
                     || command.limit(ofArgument: count, .current) >= length
             else { return false }
-            at += length
+            at &+= length
         }
         // Each command in a transaction carries its own database, so the transaction's must be 0.
         if command.kind == .transaction { return command.database == 0 && isSoundTransaction() }

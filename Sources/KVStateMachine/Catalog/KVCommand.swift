@@ -259,32 +259,34 @@ extension KVCommand: WireCodable {
     /// - Throws: If the command number is unknown, or the arguments are invalid for the command.
     public init(from reader: inout ByteReader) throws(DecodingFailure) {
         self.reader = reader
-        let number = try reader.read(UInt16.self)
-        guard let command = CommandID(logged: number) else {
-            throw DecodingFailure("a command, not number \(number)", at: self.reader.position)
-        }
         _ = try reader.skip(reader.remaining)
-        if number == SlotEnvelope.number, withView(Self.isUsualEnvelope) { return }
-        guard withView({ CommandCall(command, $0[Self.numberBytes..<$0.count], now: 0).isSound() })
-        else {
-            throw DecodingFailure(
-                "arguments of '\(command.name)'", at: self.reader.position + Self.numberBytes)
-        }
-        if command.spec.number == SlotEnvelope.number { try checkContents() }
+        if !withView(Self.isUsual) { try check() }
     }
 
+    /// Accepts any valid command, and says what is wrong with an invalid one.
     @inline(never)
-    private func checkContents() throws(DecodingFailure) {
+    private func check() throws(DecodingFailure) {
+        var rest: ByteReader = reader
+        let number: UInt16 = try rest.read()
+        guard let command = CommandID(logged: number) else {
+            throw DecodingFailure("a command, not number \(number)", at: reader.position)
+        }
+        guard withView({ CommandCall(command, $0[Self.numberBytes..<$0.count], now: 0).isSound() })
+        else {
+            throw DecodingFailure("arguments of '\(command.name)'", at: rest.position)
+        }
+        guard command.spec.number == SlotEnvelope.number else { return }
         guard var contents = envelope?.contents, KVCommand(checked: contents).envelope == nil else {
             throw DecodingFailure("one command for a slot", at: reader.position)
         }
         _ = try KVCommand(from: &contents)
     }
 
-    /// True if the bytes are the header of ``SlotEnvelope/usualHead(of:)``, followed by a valid command.
-    private static func isUsualEnvelope(_ bytes: ByteView) -> Bool {
-        let start: Int = SlotEnvelope.usualHeadBytes
-        guard SlotEnvelope.usualHead(of: bytes) != nil,
+    /// True if the bytes are a valid command, by itself or after the header of ``SlotEnvelope/usualHead(of:)``.
+    @inline(__always)
+    private static func isUsual(_ bytes: ByteView) -> Bool {
+        let start: Int = SlotEnvelope.usualHead(of: bytes) == nil ? 0 : SlotEnvelope.usualHeadBytes
+        guard bytes.count >= numberBytes,
             let command = CommandID(logged: bytes.load(UInt16.self, at: start)),
             command.spec.number != SlotEnvelope.number
         else { return false }

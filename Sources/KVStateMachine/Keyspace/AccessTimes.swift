@@ -66,7 +66,7 @@ extension KVStore {
     /// Sizes the table of access times for the current number of keys.
     /// - Parameter isInUse: True if a client has asked for an idle time. Otherwise the table stays within 1 MiB.
     package borrowing func fitAccessTimes(isInUse: Bool) {
-        let keys: Int = statistics.keys
+        let keys: Int = databases.sum { $0.shards.keyCount }
         let basic: Int = min(max(32 * keys, 1 << 12), 1 << 18)
         lookups.accessTimes.grow(to: max(basic, isInUse ? min(2 * keys, 1 << 24) : 0))
     }

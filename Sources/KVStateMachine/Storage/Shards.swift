@@ -59,6 +59,13 @@
         return sum.datasetBytes
     }
 
+    /// The number of keys, including expired ones that are not purged yet.
+    var keyCount: Int {
+        var sum: Int = 0
+        for shard in indices { unsafe sum += base[shard].table.count }
+        return sum
+    }
+
     /// The sum of the keys' digests.
     var digest: UInt64 {
         var sum: UInt64 = 0

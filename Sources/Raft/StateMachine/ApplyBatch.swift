@@ -187,6 +187,10 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
         command.largeCommand == 0 ? reader.sub(command.payload) : largePayload(of: command)
     }
 
+    /// The same as ``payload(of:)``. It is mutating because a caller in another module would otherwise copy the whole batch.
+    @usableFromInline
+    mutating func payloadInPlace(of command: CommandHead) -> ByteReader { payload(of: command) }
+
     @inline(never)
     private func largePayload(of command: CommandHead) -> ByteReader {
         ByteReader(sessions.largeCommands[Int(command.largeCommand) - 1], in: command.payload)

@@ -102,7 +102,7 @@ extension StateMachine where Self: ~Copyable {
         while true {
             if let upcoming = batch.lookAhead() { prefetch(for: upcoming) }
             guard let next = batch.next() else { return }
-            var reader = batch.payload(of: next)
+            var reader = batch.payloadInPlace(of: next)
             do throws(DecodingFailure) {
                 let command = try Self.readCommand(from: &reader)
                 try reader.finish()

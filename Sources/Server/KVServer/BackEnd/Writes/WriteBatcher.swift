@@ -60,10 +60,10 @@ final class WriteBatcher {
     /// The sum of ``Reservation/answerBytes`` of all commands without an outcome.
     private var answerBytes = 0
 
-    /// One command of a batch: the ticket for its reply, and the memory that is reserved for it.
+    /// The memory that is reserved for one command of a batch, and how its outcome is handled.
+    ///
+    /// It holds no reference, so that copying it is cheap.
     private struct Command {
-        /// nil for a command of the member itself.
-        let ticket: Ticket?
         var expectedBytes = 0
         var answerBytes = 0
         var kind: Kind = .plain
@@ -71,12 +71,13 @@ final class WriteBatcher {
         var lacksChain: Bool = false
     }
 
-    /// What a command's reply waits for. One field instead of several flags keeps copies of a ``Command`` cheap.
+    /// What a command's reply waits for.
     private enum Kind { case plain, blockingPop, changeOfUsers }
 
     /// The commands of one batch, and what they have reserved together.
     private final class Round {
-        var commands: [Command] = []
+        /// The ticket is nil for a command of the member itself.
+        var commands: [(ticket: Ticket?, command: Command)] = []
         /// For commands of the member itself, by their index in `commands`.
         var completions: [Int: (KVReply?) -> Void] = [:]
         var finishedCount = 0
@@ -147,7 +148,7 @@ final class WriteBatcher {
         let kind: Kind =
             reservation.isBlockingPop
             ? .blockingPop : command.id.changesUsers ? .changeOfUsers : .plain
-        var entry = Command(ticket: ticket, kind: kind, lacksChain: lacksChain)
+        var entry = Command(kind: kind, lacksChain: lacksChain)
         if reservation.answerBytes > 0 || bytes.count > member.options.assuredBytes {
             reserve(reservation, byteCount: bytes.count, for: &entry, of: client)
         }
@@ -155,7 +156,7 @@ final class WriteBatcher {
             scripts.add(reservation.scriptTime)
             round.scriptTime += reservation.scriptTime
         }
-        round.commands.append(entry)
+        round.commands.append((ticket, entry))
         groupCommit.add(&client.writes.habit, reply: ticket.reply, at: member.time)
         client.writes.count += 1
         client.writes.longest = max(client.writes.longest, bytes.count)
@@ -171,10 +172,11 @@ final class WriteBatcher {
         if stamper.stampsAll { stamp() }
         if !batch.isEmpty { submit() }
         batch = ProposalBatch(large, as: id, identity, ticket)
-        var entry: Command = Command(ticket: ticket)
+        var entry: Command = Command()
         reserve(reservation, byteCount: 0, for: &entry, of: ticket.client)
         scripts.add(reservation.scriptTime)
-        (round.commands, round.scriptTime, round.isLarge) = ([entry], reservation.scriptTime, true)
+        round.commands = [(ticket, entry)]
+        (round.scriptTime, round.isLarge) = (reservation.scriptTime, true)
         inFlight.setLargeBytes(large.count)
         ticket.client.writes.count += 1
         submit()
@@ -248,7 +250,7 @@ final class WriteBatcher {
     func append(unstamped command: KVCommand, completion: ((KVReply?) -> Void)?) {
         batch.append(command)
         round.completions[round.commands.count] = completion
-        round.commands.append(Command(ticket: nil))
+        round.commands.append((nil, Command()))
     }
 
     /// Proposes an operation on a session, ahead of the current batch.
@@ -323,8 +325,8 @@ final class WriteBatcher {
             }
         }
         for result in results {
-            let command = round.commands[result.ordinal]
-            if let ticket = command.ticket {
+            let command: Command = round.commands[result.ordinal].command
+            if let ticket = round.commands[result.ordinal].ticket {
                 finish(command, ticket, result.result)
             } else {
                 round.completions[result.ordinal]?((try? result.result.get())?.output)
