@@ -31,6 +31,8 @@ final class ValueService {
     private var manifestEnd: Int?
     /// The total size of the value files that the snapshot in progress no longer names, and so will free.
     private var releasedBytes: Int = 0
+    /// The positions in the sequence of all appended value bytes between which the latest snapshot stored its values.
+    private var storedBySnapshot: Range<Int> = 0..<0
     private var retryAt: MonotonicTime = .zero
     /// The outcome of the last write of values, until the member has been told.
     private var writeOutcome: FileError??
@@ -182,7 +184,9 @@ final class ValueService {
         if space.takeNews() { guardReserve(of: &member, at: now) }
         let isShort: Bool = member.isShortOfRoom
         space.planMeasurement(isShort: isShort, at: now.monotonic)
-        let wantsSnapshot: Bool = reclaimSpace(isShort: isShort, at: now.monotonic)
+        let wantsSnapshot: Bool = reclaimSpace(
+            isShort: isShort, logBytes: member.replica?.snapshots.local.logBytes ?? 0,
+            at: now.monotonic)
         if member.isDiskFull {
             member.replica?.snapshots.local.requestToFreeFiles(
                 hasNewFiles: wantsSnapshot, at: now.monotonic)
@@ -202,9 +206,11 @@ final class ValueService {
     }
 
     /// Starts a compaction of the value files if one is due.
-    /// - Parameter isShort: Whether the disk is nearly full.
+    /// - Parameters:
+    ///   - isShort: Whether the disk is nearly full.
+    ///   - logBytes: The size of the log after the newest snapshot.
     /// - Returns: Whether a snapshot would free much space.
-    func reclaimSpace(isShort: Bool, at now: MonotonicTime) -> Bool {
+    func reclaimSpace(isShort: Bool, logBytes: Int, at now: MonotonicTime) -> Bool {
         files.pace.advance(to: now)
         guard files.pace.isTimeToCheck() else { return false }
         let smallest: Int = files.options.fileBytes.lowerBound
@@ -233,7 +239,17 @@ final class ValueService {
         // Ask for a snapshot once compaction has emptied an unwritable file. Until then, the newest snapshot depends on
         // repaired values that are only in memory.
         if repairs != nil, suspects.contains(where: files.ledger.isEmptyFile) { return true }
-        return needsManifest || files.ledger.emptyFileBytes - unfinished > tolerated
+        let freed: Int = files.ledger.emptyFileBytes - unfinished
+        return needsManifest || freed - rewrittenBytes(logBytes: logBytes) > tolerated
+    }
+
+    /// An estimate of the value bytes that a snapshot would store again now, unless the log has grown by as much.
+    ///
+    /// A small change to a large value in memory releases the copy that the last snapshot stored. A snapshot that frees
+    /// that copy only writes another, so each such change would cause a snapshot.
+    private func rewrittenBytes(logBytes: Int) -> Int {
+        let stored: Int = storedBySnapshot.count
+        return logBytes < stored ? min(stored, files.statistics.usage.cachedBytes) : 0
     }
 
     private var deadline: MonotonicTime? {
@@ -258,6 +274,7 @@ final class ValueService {
         releasedBytes = before - files.ledger.fileBytes
         needsManifest = false
         manifestEnd = nil
+        storedBySnapshot = files.buffer.appendedBytes..<files.buffer.appendedBytes
         if isIncremental, files.options.writesManifests { files.manifest = ManifestWriter() }
     }
 
@@ -271,6 +288,7 @@ final class ValueService {
     func endManifest() {
         files.buffer.seal()
         manifestEnd = files.buffer.appendedBytes
+        storedBySnapshot = storedBySnapshot.lowerBound..<files.buffer.appendedBytes
     }
 
     /// Whether the manifest must wait for values to be written, before its next part or before it is complete.

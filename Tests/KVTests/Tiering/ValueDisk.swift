@@ -46,9 +46,9 @@ final class ValueDisk {
     /// Lets two seconds pass, after which a compaction may start.
     /// - Returns: Whether the member would take a snapshot.
     @discardableResult
-    func wait() -> Bool {
+    func wait(logBytes: Int = 0) -> Bool {
         now = now + .seconds(2)
-        return service.reclaimSpace(isShort: false, at: now)
+        return service.reclaimSpace(isShort: false, logBytes: logBytes, at: now)
     }
 
     /// Loads the newest intact snapshot, as a start does.

@@ -164,6 +164,20 @@ struct ValueFileTests {
         #expect(disk.fileNames.isEmpty)
     }
 
+    @Test func `a small change to a large string in memory does not cause a snapshot`() throws {
+        let disk = ValueDisk(cacheBytes: 1 << 24)
+        let bench = StoreBench(on: disk)
+        try bench.run("SETRANGE s 500000 x")
+        try bench.takeSnapshot(to: disk)
+        try bench.run("APPEND s x")
+        bench.settle()
+        #expect(!disk.wait(logBytes: 100))
+        #expect(disk.wait(logBytes: 600_000), "the log has grown by as much as a snapshot writes")
+        try bench.run("DEL s")
+        bench.settle()
+        #expect(disk.wait(logBytes: 100), "a snapshot would write nothing")
+    }
+
     @Test(arguments: [
         "GET k0", "EVAL return(redis.call('GET','k0')) 0", "APPEND k0 x", "SORT l BY k*",
     ])

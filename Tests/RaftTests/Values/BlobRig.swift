@@ -52,7 +52,7 @@ final class BlobRig {
     /// Lets time pass, in which compaction copies as much as it may.
     func wait(_ time: Interval) throws {
         now = now + time
-        _ = applier.values?.reclaimSpace(isShort: false, at: now)
+        _ = applier.values?.reclaimSpace(isShort: false, logBytes: 0, at: now)
         try applier.settleValues()
     }
 
