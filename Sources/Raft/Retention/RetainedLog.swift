@@ -235,16 +235,19 @@ struct RetainedLog: Sendable {
 
     /// A part of the stream of shipped entries; nil if the member does not have the entry after `index`.
     /// - Throws: If the disk has failed a read.
-    func stream(after index: LogIndex, _ range: ShipmentRange) throws(RaftError) -> [UInt8]? {
+    func stream(after index: LogIndex, _ range: ShipmentRange, _ reader: inout ShipmentReader)
+        throws(RaftError) -> [UInt8]?
+    {
         guard let segment = segments.last(where: { $0.base <= index && index < $0.last }) else {
             return nil
         }
         var range: ShipmentRange = range
         range.skipped = Set(range.skipped + segments.flatMap(\.decisions).map(\.command)).sorted()
         do throws(RaftError) {
-            return range.encode(
+            return try reader.encode(range, from: index.next) { [range] () throws(RaftError) in
                 try segment.entries(
-                    after: index, maximumBytes: range.count, in: fileSystem, of: identity))
+                    after: index, maximumBytes: range.count, in: fileSystem, of: identity)
+            }
         } catch {
             guard error.code == .logDamaged else { throw error }
             return nil

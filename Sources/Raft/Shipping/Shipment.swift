@@ -77,16 +77,20 @@ package enum ShippingJob: Sendable {
     /// Writes a standby's snapshot from the parts of the source cluster's snapshot that are in the log.
     case install(CompletedCopy, Origin, LogMap)
 
-    func run(on snapshots: inout SnapshotStore, _ retained: RetainedLog) -> LogReader.Done {
+    func run(
+        on snapshots: inout SnapshotStore, _ retained: RetainedLog, _ reader: inout ShipmentReader
+    ) -> LogReader.Done {
         switch self {
         case .entries(let job, let range):
-            let entries: [LogEntry]? = try? WriteAheadLog.read(
-                job, in: snapshots.fileSystem, identity: snapshots.identity)
-            return .snapshotLent(entries.map { range.encode($0) })
+            let bytes: [UInt8]? = try? reader.encode(range, from: job.from) {
+                () throws(RaftError) in
+                try WriteAheadLog.read(job, in: snapshots.fileSystem, identity: snapshots.identity)
+            }
+            return .snapshotLent(bytes)
         case .retainedEntries(let index, let range):
             do throws(RaftError) {
                 return .snapshotLent(
-                    try retained.stream(after: index, range).map { [0] + $0 } ?? [])
+                    try retained.stream(after: index, range, &reader).map { [0] + $0 } ?? [])
             } catch {
                 return .snapshotLent(nil)
             }

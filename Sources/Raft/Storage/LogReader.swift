@@ -119,6 +119,7 @@ package struct LogReader: Sendable {
     private var snapshots: SnapshotStore
     private var scrub: ScrubReader
     private var retained: RetainedLog
+    private var shipments: ShipmentReader = ShipmentReader()
     private let values: ValueDirectory
     /// How often in a row the read of a backup has been postponed to wait for the repair of a value.
     private var postponedCount: Int = 0
@@ -162,6 +163,7 @@ package struct LogReader: Sendable {
         case .removeSegments(let first):
             // Segments that cannot be deleted now are deleted after the next start.
             try? removeSegments(before: first)
+            shipments.releaseEntry()
             return .removedSegments
         case .retainSegments(let segments):
             retained.retain(segments)
@@ -210,7 +212,7 @@ package struct LogReader: Sendable {
             if bytes == nil, snapshots.awaitsRepair { return nil }
             return .snapshotRead(snapshot, from: offset, bytes ?? [], for: member)
         case .difference(let job): return job.run(on: &snapshots)
-        case .shipping(let job): return job.run(on: &snapshots, retained)
+        case .shipping(let job): return job.run(on: &snapshots, retained, &shipments)
         case .close(let index):
             snapshots.close(index)
             return nil
