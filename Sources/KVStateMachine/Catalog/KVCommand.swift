@@ -258,9 +258,12 @@ extension KVCommand: WireCodable {
     /// Decodes a command from all remaining bytes of the reader. It shares the reader's array, and copies nothing.
     /// - Throws: If the command number is unknown, or the arguments are invalid for the command.
     public init(from reader: inout ByteReader) throws(DecodingFailure) {
+        let isUsual: Bool = unsafe reader.withBytes(in: reader.position..<reader.end) { bytes in
+            Self.isUsual(unsafe ByteView(bytes))
+        }
+        if !isUsual { try KVCommand(checked: reader).check() }
         self.reader = reader
         _ = try reader.skip(reader.remaining)
-        if !withView(Self.isUsual) { try check() }
     }
 
     /// Accepts any valid command, and says what is wrong with an invalid one.

@@ -184,16 +184,13 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
 
     /// Returns the bytes of a command that ``next()->CommandHead?`` returned.
     public func payload(of command: CommandHead) -> ByteReader {
-        command.largeCommand == 0 ? reader.sub(command.payload) : largePayload(of: command)
+        command.largeCommand == 0 ? reader.sub(command.payload) : sessions.payload(ofLarge: command)
     }
 
     /// The same as ``payload(of:)``. It is mutating because a caller in another module would otherwise copy the whole batch.
-    @usableFromInline
-    mutating func payloadInPlace(of command: CommandHead) -> ByteReader { payload(of: command) }
-
-    @inline(never)
-    private func largePayload(of command: CommandHead) -> ByteReader {
-        ByteReader(sessions.largeCommands[Int(command.largeCommand) - 1], in: command.payload)
+    @usableFromInline @inline(never)
+    mutating func payloadInPlace(of command: CommandHead) -> ByteReader {
+        command.largeCommand == 0 ? reader.sub(command.payload) : sessions.payload(ofLarge: command)
     }
 
     /// Handles a command record that needs more than the fast path, such as a duplicate or a client session's command.
@@ -289,7 +286,7 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     @usableFromInline
     mutating func record(_ output: ByteWriter, of command: CommandHead) {
         let remaining = remaining
-        let large: ByteReader? = command.largeCommand == 0 ? nil : largePayload(of: command)
+        let large: ByteReader? = command.largeCommand == 0 ? nil : payload(of: command)
         recorded?.add(command, large: large, remaining: remaining, output: output)
     }
 
@@ -379,5 +376,12 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
         case .success(let session): keep(.session(session), of: command)
         case .failure(let error): keep(.refused(error), of: command)
         }
+    }
+}
+
+extension ApplierState {
+    @inline(never)
+    fileprivate func payload(ofLarge command: CommandHead) -> ByteReader {
+        ByteReader(largeCommands[Int(command.largeCommand) - 1], in: command.payload)
     }
 }

@@ -71,13 +71,19 @@ final class WriteBatcher {
         var lacksChain: Bool = false
     }
 
+    /// A command without an outcome.
+    private struct Pending {
+        /// nil for a command of the member itself.
+        let ticket: Ticket?
+        let command: Command
+    }
+
     /// What a command's reply waits for.
     private enum Kind { case plain, blockingPop, changeOfUsers }
 
     /// The commands of one batch, and what they have reserved together.
     private final class Round {
-        /// The ticket is nil for a command of the member itself.
-        var commands: [(ticket: Ticket?, command: Command)] = []
+        var commands: [Pending] = []
         /// For commands of the member itself, by their index in `commands`.
         var completions: [Int: (KVReply?) -> Void] = [:]
         var finishedCount = 0
@@ -156,7 +162,7 @@ final class WriteBatcher {
             scripts.add(reservation.scriptTime)
             round.scriptTime += reservation.scriptTime
         }
-        round.commands.append((ticket, entry))
+        round.commands.append(Pending(ticket: ticket, command: entry))
         groupCommit.add(&client.writes.habit, reply: ticket.reply, at: member.time)
         client.writes.count += 1
         client.writes.longest = max(client.writes.longest, bytes.count)
@@ -175,7 +181,7 @@ final class WriteBatcher {
         var entry: Command = Command()
         reserve(reservation, byteCount: 0, for: &entry, of: ticket.client)
         scripts.add(reservation.scriptTime)
-        round.commands = [(ticket, entry)]
+        round.commands = [Pending(ticket: ticket, command: entry)]
         (round.scriptTime, round.isLarge) = (reservation.scriptTime, true)
         inFlight.setLargeBytes(large.count)
         ticket.client.writes.count += 1
@@ -250,7 +256,7 @@ final class WriteBatcher {
     func append(unstamped command: KVCommand, completion: ((KVReply?) -> Void)?) {
         batch.append(command)
         round.completions[round.commands.count] = completion
-        round.commands.append((nil, Command()))
+        round.commands.append(Pending(ticket: nil, command: Command()))
     }
 
     /// Proposes an operation on a session, ahead of the current batch.
