@@ -27,7 +27,7 @@ extension Maths {
     @inline(__always)
     private static func nearestAngle(to x: Double) -> (Precise, Precise, offset: Double)? {
         guard x <= 4 else { return nil }
-        let index: Int = Int(x * 64 + 0.5)
+        let index: Int = Int((x * 64).rounded())
         let (sine, cosine): (Precise, Precise) = sinesAndCosines[index]
         return (sine, cosine, x - Double(index) / 64)
     }

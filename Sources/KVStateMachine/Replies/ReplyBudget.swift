@@ -49,15 +49,30 @@ package struct ReplyBudget {
 }
 
 extension KVReply {
-    /// The part of ``valueBytes`` that belongs to long strings.
+    /// The part of ``valueBytes`` that belongs to long strings and long stream entries.
     var longBytes: Int {
         switch self {
         case .bytes(let bytes), .marked(let bytes, _):
             bytes.count > LongValues.threshold ? bytes.count : 0
-        case .array(let replies), .grouped(let replies, _): replies.reduce(0) { $0 + $1.longBytes }
+        case .array(let replies), .grouped(let replies, _):
+            Self.longEntryBytes(replies) ?? replies.reduce(0) { $0 + $1.longBytes }
         case .ok, .null, .integer, .type, .error, .unmet, .double, .noArray, .published, .boolean: 0
         }
     }
+
+    /// The size of the fields, if the replies have the shape of a stream entry (an ID and an array of strings) and it is long.
+    private static func longEntryBytes(_ replies: [KVReply]) -> Int? {
+        guard replies.count >= 2, case .bytes = replies[0], case .array(let fields) = replies[1],
+            case .bytes = fields.first
+        else { return nil }
+        let bytes: Int = replies[1].valueBytes
+        return bytes > LongValues.threshold ? bytes : nil
+    }
+}
+
+extension KVReply: MeasuredOutput {
+    /// An item counts as ``overhead`` bytes in ``valueBytes``, and takes at least one.
+    package var minimumEncodedLength: Int { valueBytes / Self.overhead }
 }
 
 extension KVAnswer {

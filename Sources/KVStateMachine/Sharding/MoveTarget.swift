@@ -163,6 +163,7 @@ struct MoveTarget {
     private func stage(
         _ kind: MoveRecord, from record: inout ByteReader, into shards: inout Shards
     ) throws(DecodingFailure) {
+        if kind != .stringPart { shards[0].allocator.cache?.movingAddress = 0 }
         switch kind {
         case .key: try SnapshotCodec.stageKey(from: &record, into: &shards)
         case .plainEdit, .edit:

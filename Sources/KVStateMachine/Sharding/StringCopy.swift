@@ -12,7 +12,7 @@ final class StringCopy {
     private(set) var key: StagedKey
     private var length: Int
     /// The checksums of the blocks that the target has.
-    private var checksums: [UInt32] = []
+    private var checksums: [UInt64] = []
     private var stagedLength: Int = 0
     /// Where the pass continues; nil until it has sent the revision and the expiry time.
     private var offset: Int?
@@ -71,8 +71,8 @@ final class StringCopy {
     /// Records the checksum of a block.
     /// - Returns: Whether the target needs the block.
     private func update(_ block: Range<Int>, of value: ByteView) -> Bool {
-        let buffer: UnsafeRawBufferPointer = unsafe value[block].buffer
-        let checksum: UInt32 = unsafe CRC32C.checksum(RawSpan(_unsafeBytes: buffer))
+        // A CRC would not change when a record that ends in its own CRC is replaced by another.
+        let checksum: UInt64 = ValueDigest(value[block]).rawValue
         let index: Int = block.lowerBound / Self.blockBytes
         guard block.upperBound > stagedLength || checksums[index] != checksum else { return false }
         if index == checksums.count {

@@ -7,12 +7,6 @@ extension KVStore {
     /// False for a read, because each member has its own limit on the size of a read's reply.
     public static func mayBeRepeated(_ command: borrowing KVCommand) -> Bool { !command.isRead }
 
-    /// Returns a lower bound on the length of an encoded reply.
-    public static func minimumEncodedLength(of output: KVReply) -> Int {
-        // An item counts as `overhead` bytes, and takes at least one.
-        output.valueBytes / KVReply.overhead
-    }
-
     /// Executes one committed command.
     ///
     /// It allocates memory only for the stored data and the reply.

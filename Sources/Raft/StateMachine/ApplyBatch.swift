@@ -264,8 +264,7 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     public mutating func finish(_ command: CommandHead, with output: Output) {
         if command.keepsOutput || isRecording {
             var writer = ByteWriter(capacity: 16)
-            let isWanted: Bool =
-                isRecording || Machine.minimumEncodedLength(of: output) <= maximumReplyBytes
+            let isWanted: Bool = isRecording || mayKeep(output)
             if isWanted { Machine.write(output: output, to: &writer) }
             if isRecording { record(writer, of: command) }
             if command.keepsOutput { keep(isWanted ? writer : nil, of: command) }
@@ -296,7 +295,12 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     }
 
     /// The size of the longest output that is cached for retries.
-    @usableFromInline var maximumReplyBytes: Int { sessions.table.limits.replyBytes }
+    var maximumReplyBytes: Int { sessions.table.limits.replyBytes }
+
+    @usableFromInline
+    mutating func mayKeep(_ output: Output) -> Bool {
+        ((output as? any MeasuredOutput)?.minimumEncodedLength ?? 0) <= maximumReplyBytes
+    }
 
     mutating func cache(_ reply: [UInt8]?, of command: CommandHead) {
         if command.form == .ofToken {

@@ -10,10 +10,6 @@ extension StateMachine where Self: ~Copyable {
     /// Returns `nil`, because the library stores the state.
     public static var _durable: _DurableSupport<Self>? { nil }
 
-    /// Returns 0, so every output with a session stamp or an idempotency token is serialized.
-    @inlinable
-    public static func minimumEncodedLength(of _: Output) -> Int { 0 }
-
     /// Commands run on the event loop, in slices of a few milliseconds.
     public static var applyScheduling: ApplyScheduling { .timed }
 

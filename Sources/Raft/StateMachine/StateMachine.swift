@@ -95,13 +95,6 @@ public protocol StateMachine: ~Copyable, SendableMetatype {
     ///   - writer: The destination.
     static func write(output: Output, to writer: inout ByteWriter)
 
-    /// Returns a lower bound on the number of bytes that ``write(output:to:)`` writes. The default is 0.
-    ///
-    /// Implement this method if outputs can be large. The library then does not serialize an output that is too long to
-    /// be kept for retries.
-    /// - Parameter output: An output of the state machine.
-    static func minimumEncodedLength(of output: Output) -> Int
-
     /// Deserializes an output.
     /// - Throws: If the bytes are not a valid output.
     static func readOutput(from reader: inout ByteReader) throws(DecodingFailure) -> Output

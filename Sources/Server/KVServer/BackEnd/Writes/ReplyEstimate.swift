@@ -6,8 +6,6 @@ internal import KVStateMachine
 struct ReplyEstimate {
     /// The sum over the keys that were looked up.
     private(set) var measuredBytes = 0
-    /// The same for a transaction. Each read counts as one value, so only the store refuses a long read of short values.
-    private(set) var transactionSize: ReplyBudget = ReplyBudget()
     private var measuredKeys = 0
     private var skippedKeys = 0
     /// An earlier command that is still in flight may write a value of this size.
@@ -36,7 +34,6 @@ struct ReplyEstimate {
             let own = unsafe UnsafeRawBufferPointer(rebasing: arguments[read.arguments])
             unsafe add(read.command, own, read.elements, in: store)
             measuredBytes = max(measuredBytes, before + read.minimumBytes)
-            transactionSize.add(value: measuredBytes - before)
         }
     }
 

@@ -192,7 +192,8 @@ final class WriteAdmission {
             member.node.withStore { unsafe estimate.add(command.id, arguments, elements, in: $0) }
         } else if let reads = details?.reads, !reads.isEmpty {
             member.node.withStore { unsafe estimate.add(reads, of: arguments, in: $0) }
-            if estimate.transactionSize.isTooLarge(in: member.view.machineVersion) {
+            // The estimate can be far too high, so the store applies the limit for short values.
+            if estimate.measuredBytes > KVStore.maximumReplyBytes(in: member.view.machineVersion) {
                 ticket.refuse(
                     ErrorText.transactionDiscarded(because: KVError.replyTooLarge.text))
                 return .done
