@@ -9,7 +9,7 @@
 # mode = "both"
 # settings = ["io-threads", "cold"]
 # no_sharded_setting = "it starts its own sharded cluster"
-# arguments.nightly = "follower routes limit queued elements overwritten"
+# arguments.nightly = "follower routes limit queued elements transaction_replies overwritten"
 # arguments.release = ""
 
 import http.client
@@ -241,6 +241,28 @@ def elements(value, options):
             expect(sorted(long_strings(connection.call("EXEC"))) == items, "SUNION in MULTI")
 
 
+def transaction_replies(value, options):
+    """Only the real size of a transaction's replies counts, and a long stream entry is one value."""
+    with Cluster(1) as cluster:
+        configure(cluster, options)
+        with cluster.start(TIMEOUT).members[0].connect(TIMEOUT) as connection:
+
+            def transaction(*commands):
+                for command in (["MULTI"], *commands):
+                    connection.call(*command)
+                return connection.call("EXEC")
+
+            connection.call("SET", "small", "v")
+            replies = transaction(["SET", "a", value[:MIB]], *[["GET", "small"]] * 70)
+            expect_equal(replies, ["OK"] + [b"v"] * 70, "short replies after a long write")
+
+            fields = [word for name in (b"a", b"b", b"c") for word in (name, value[: 25 * MIB])]
+            connection.call("XADD", "s", "1-1", *fields)
+            connection.call("XGROUP", "CREATE", "s", "g", 0)
+            replies = transaction(["XREADGROUP", "GROUP", "g", "c", "NOACK", "STREAMS", "s", ">"])
+            expect(replies == [[[b"s", [[b"1-1", fields]]]]], f"found {str(replies)[:200]}")
+
+
 def queued(_value, options):
     """A transaction takes values that exceed the memory for queued commands, of any size."""
     with Cluster(1) as cluster, ThreadPoolExecutor(3) as pool:
@@ -288,7 +310,7 @@ def overwritten(value, options):
 
 
 CHECKS = [follower, routes, limit, commands, forwarded, concurrent, uploads, queued, tls]
-CHECKS += [interrupted, elements, overwritten]
+CHECKS += [interrupted, elements, transaction_replies, overwritten]
 
 
 def body(options):
