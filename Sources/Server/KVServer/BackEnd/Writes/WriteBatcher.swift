@@ -381,22 +381,3 @@ final class WriteBatcher {
         return true
     }
 }
-
-extension ProposalBatch {
-    fileprivate init(
-        _ large: LargeRequest, as id: CommandID, _ identity: CommandIdentity, _ ticket: Ticket
-    ) {
-        var envelope: ByteWriter = ByteWriter()
-        if ticket.route.isRouted {
-            SlotEnvelope.writeHead(
-                ticket.route, identity.retryIdentity, chain: ticket.client.chain.number,
-                commandBytes: large.count, to: &envelope)
-        }
-        let command: ByteReader = large.reader(as: id, after: envelope.bytes)
-        switch ticket.route.isRouted ? .none : identity {
-        case .none: self.init(sharing: command)
-        case .numbered(let stamp), .blocking(let stamp): self.init(sharing: command, as: stamp)
-        case .named(let token): self.init(sharing: command, as: token)
-        }
-    }
-}
