@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import Raft
+public import Raft
 
 /// Adds up one reply, or the replies of one transaction, and applies the limit on their size.
 ///
@@ -71,8 +71,11 @@ extension KVReply {
 }
 
 extension KVReply: MeasuredOutput {
-    /// An item counts as ``overhead`` bytes in ``valueBytes``, and takes at least one.
-    package var minimumEncodedLength: Int { valueBytes / Self.overhead }
+    /// A lower bound on the length of the encoded reply.
+    public var minimumEncodedLength: Int {
+        // An item counts as `overhead` bytes in `valueBytes`, and takes at least one.
+        valueBytes / Self.overhead
+    }
 }
 
 extension KVAnswer {

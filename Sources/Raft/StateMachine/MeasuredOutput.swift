@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// An output that can be large. The library does not serialize one that is too long to be kept for retries.
-package protocol MeasuredOutput {
+/// An output of a state machine that can be large.
+///
+/// The library does not serialize such an output for a client session or an idempotency token if it is too long to be kept.
+public protocol MeasuredOutput {
     /// A lower bound on the number of bytes that the serialized output takes.
     var minimumEncodedLength: Int { get }
 }
