@@ -2,16 +2,16 @@
 
 /// A text that registers functions, as `FUNCTION LOAD` takes it.
 ///
-/// The text is run anew before each call. So its variables keep nothing from one call to the next, which a machine
-/// that was started later could not know.
+/// Each call finds the library as its text has left it. So its variables keep nothing from one call to the next, which a
+/// machine that was started later could not know.
 public struct LuaLibrary: Sendable {
     /// What the first line calls it: `#!lua name=…`.
     public let name: String
     /// In the order in which they were registered; at least one.
     public let functions: [Function]
-    fileprivate let program: Program
+    let program: Program
     /// The same program with Valkey's name `server` for `redis`; nil if the text does not contain that word.
-    fileprivate let aliasedProgram: Program?
+    let aliasedProgram: Program?
 
     /// What `redis.register_function` was told.
     public struct Function: Sendable {
@@ -24,7 +24,7 @@ public struct LuaLibrary: Sendable {
     }
 
     /// How many steps a text may take to register its functions: a millisecond or two, without a pause.
-    private static func steps(in revision: LuaRevision) -> Int {
+    static func steps(in revision: LuaRevision) -> Int {
         switch revision {
         case .original: 250_000
         case .boundedWork, .boundedCompilation, .largeScripts: 500_000
@@ -125,36 +125,74 @@ public struct LuaLibrary: Sendable {
     private static func registered(on machine: inout LuaMachine) throws(LuaSyntaxError)
         -> [LuaReply]
     {
+        switch finishRegistering(on: &machine) {
+        case .array(let functions): return functions
+        case .error(machine.revision.stepLimitError): throw timeout(in: machine.revision)
+        case .error(let message):
+            throw LuaSyntaxError(
+                message: Array("ERR Error registering functions: ".utf8) + message,
+                isLimit: machine.endedAtLimit)
+        case _: return []
+        }
+    }
+
+    /// Runs a library's text to its end, and refuses its commands.
+    static func finishRegistering(on machine: inout LuaMachine) -> LuaReply {
         while true {
             switch machine.run() {
             case .log, .paused: continue
             case .call, .mayCall:
                 machine.answer(.error(Array("ERR only functions can call commands".utf8)))
-            case .finished(.array(let functions)): return functions
-            case .finished(.error(machine.revision.stepLimitError)):
-                throw timeout(in: machine.revision)
-            case .finished(.error(let message)):
-                throw LuaSyntaxError(
-                    message: Array("ERR Error registering functions: ".utf8) + message,
-                    isLimit: machine.endedAtLimit)
-            case .finished: return []
+            case .finished(let reply): return reply
             }
         }
     }
 
     /// Runs a library. Then it calls one of its functions, or lists for each the name, the description and the flags.
-    fileprivate static let registrar = makeRegistrar(
-        version: "REDIS_VERSION = redis.REDIS_VERSION, REDIS_VERSION_NUM = redis.REDIS_VERSION_NUM",
-        beforeCall: "")
+    fileprivate static let registrar = makeRegistrar(isRedis8: false, ending: callOrList)
+    fileprivate static let redis8Registrar = makeRegistrar(isRedis8: true, ending: callOrList)
 
-    /// The same for Redis 8.8. A library still sees version 7.0.15 while it registers its functions: a replica that loads
-    /// the library again from a snapshot must get the functions that the others got before an upgrade.
-    fileprivate static let redis8Registrar = makeRegistrar(
-        version: "REDIS_VERSION = '7.0.15', REDIS_VERSION_NUM = 0x07000F",
-        beforeCall: "own.REDIS_VERSION, own.REDIS_VERSION_NUM = nil, nil")
+    /// Runs a library, and returns a function that calls one of its functions by name.
+    static let loader: Program = makeRegistrar(isRedis8: true) {
+        """
+        \($0)
+        return function(wanted, keys, arguments)
+          \(missingFunctionCheck)
+          return callbacks[wanted](keys, arguments)
+        end
+        """
+    }
 
-    private static func makeRegistrar(version: String, beforeCall: String) -> Program {
-        Program(
+    private static func callOrList(_ preparation: String) -> String {
+        """
+        if not wanted then return list end
+        \(missingFunctionCheck)
+        \(preparation)
+        return callbacks[wanted](keys, arguments)
+        """
+    }
+
+    private static let missingFunctionCheck: String = """
+        if not callbacks[wanted] then
+          error('the library must register the same functions each time that it runs')
+        end
+        """
+
+    /// - Parameters:
+    ///   - isRedis8: A library still sees version 7.0.15 while it registers its functions: a replica that loads the
+    ///     library again from a snapshot must get the functions that the others got before an upgrade.
+    ///   - ending: Gets the code that prepares `redis` for a call, and returns the code that follows the library's.
+    private static func makeRegistrar(isRedis8: Bool, ending: (String) -> String) -> Program {
+        let version: String =
+            isRedis8
+            ? "REDIS_VERSION = '7.0.15', REDIS_VERSION_NUM = 0x07000F"
+            : "REDIS_VERSION = redis.REDIS_VERSION, REDIS_VERSION_NUM = redis.REDIS_VERSION_NUM"
+        let preparation: String = """
+            own.register_function, own.call = nil, redis.call
+            \(isRedis8 ? "own.REDIS_VERSION, own.REDIS_VERSION_NUM = nil, nil" : "")
+            setmetatable(own, {__index = redis})
+            """
+        return Program(
             builtIn: """
                 local library, wanted, keys, arguments = ...
                 local callbacks, list, room = {}, {}, 262144
@@ -191,13 +229,7 @@ public struct LuaLibrary: Sendable {
                   list[#list + 1] = {name, description, flags}
                 end
                 library(own)
-                if not wanted then return list end
-                if not callbacks[wanted] then
-                  error('the library must register the same functions each time that it runs')
-                end
-                own.register_function, own.call = nil, redis.call \(beforeCall)
-                setmetatable(own, {__index = redis})
-                return callbacks[wanted](keys, arguments)
+                \(ending(preparation))
                 """, name: "registrar")
     }
 }

@@ -66,6 +66,11 @@ public struct LuaMachine: ~Copyable {
     /// An error that came up between two runs.
     var waitingFault: Fault?
     var isRunning = false
+    var libraries: LoadedLibraries = LoadedLibraries()
+    /// The library whose heap is in use. It holds this machine's own heap meanwhile.
+    var activeLibrary: LoadedLibrary?
+    /// True while a library registers its functions in order to stay loaded. The end of that run resets nothing.
+    var isLoadingLibrary: Bool = false
     /// What errors call the script.
     var name = ""
 
@@ -82,10 +87,17 @@ public struct LuaMachine: ~Copyable {
     }
 
     package init(limits: LuaLimits, seed: UInt64, hasRedis8Libraries: Bool) {
+        self.init(
+            limits: limits, seed: seed, hasRedis8Libraries: hasRedis8Libraries,
+            stackCapacity: Self.stackSize)
+    }
+
+    /// - Parameter stackCapacity: ``stackSize``, unless the machine never runs a script.
+    init(limits: LuaLimits, seed: UInt64, hasRedis8Libraries: Bool, stackCapacity: Int) {
         self.hasRedis8Libraries = hasRedis8Libraries
         self.limits = limits
         heap = Heap(seed: seed)
-        stack = Block(capacity: Self.stackSize)
+        stack = Block(capacity: stackCapacity)
         createWorld()
     }
 
@@ -250,6 +262,7 @@ public struct LuaMachine: ~Copyable {
         switch stop {
         case .event(let other): event = other
         case .finished(let count):
+            if isLoadingLibrary { return .finished(.null) }
             event = .finished(reply(of: count > 0 ? stack[top - count] : .nil))
         }
         if case .finished(let reply) = event {

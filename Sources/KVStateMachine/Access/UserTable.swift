@@ -10,6 +10,8 @@ package final class UserTable: Sendable {
     private let users: [User]
     /// The sum of the digests of all users; 0 if there is none.
     let digest: UInt64
+    /// The encoded size of all users.
+    private let byteCount: Int
 
     package static let empty = UserTable([])
 
@@ -17,38 +19,60 @@ package final class UserTable: Sendable {
     fileprivate static let mostBytes = 1 << 20
     static let mostBytesOfUser = 16 << 10
 
-    private init(_ users: [User]) {
+    /// - Parameter sums: The digest and the size of the users, if they are known.
+    private init(_ users: [User], sums: (digest: UInt64, byteCount: Int)? = nil) {
         self.users = users
-        digest = users.reduce(0) { $0 &+ $1.digest }
+        (digest, byteCount) =
+            sums ?? users.reduce((0, 0)) { ($0.0 &+ $1.digest, $0.1 + $1.byteCount) }
     }
 
     var isEmpty: Bool { users.isEmpty }
 
     /// Every user there is.
     package var all: [User] {
-        user(named: User.defaultName) === User.initialDefault
-            ? Self.sorted(users + [User.initialDefault]) : users
-    }
-
-    private static func sorted(_ users: [User]) -> [User] {
-        users.sorted { $0.name.lexicographicallyPrecedes($1.name) }
+        guard index(of: User.defaultName) == nil else { return users }
+        let position: Int = position(of: User.defaultName)
+        return users[..<position] + [User.initialDefault] + users[position...]
     }
 
     package func user(named name: [UInt8]) -> User? {
-        var range = 0..<users.count
-        while !range.isEmpty {
-            let middle = (range.lowerBound + range.upperBound) / 2
-            if users[middle].name == name { return users[middle] }
-            range =
-                users[middle].name.lexicographicallyPrecedes(name)
-                ? middle + 1..<range.upperBound : range.lowerBound..<middle
+        index(of: name).map { users[$0] } ?? (name == User.defaultName ? .initialDefault : nil)
+    }
+
+    private func position(of name: [UInt8]) -> Int {
+        users.partitionPoint {
+            assert(WorkProbe.note(visits: 1))
+            return $0.name.lexicographicallyPrecedes(name)
         }
-        return name == User.defaultName ? .initialDefault : nil
+    }
+
+    private func index(of name: [UInt8]) -> Int? {
+        let position: Int = position(of: name)
+        return position < users.count && users[position].name == name ? position : nil
+    }
+
+    /// The users of an older table that have been changed or removed since.
+    package func replacedUsers(of old: UserTable) -> [User] {
+        var replaced: [User] = defaultUser === old.defaultUser ? [] : [old.defaultUser]
+        var next: Int = 0
+        for user in old.users {
+            if next < users.count, users[next] === user {
+                next += 1
+                continue
+            }
+            next = position(of: user.name)
+            if next < users.count, users[next] === user {
+                next += 1
+            } else if user.name != User.defaultName {
+                replaced.append(user)
+            }
+        }
+        return replaced
     }
 
     /// True if this table differs from an older one at most by additional users.
     package func keepsAll(of old: UserTable) -> Bool {
-        (old.users + [old.defaultUser]).allSatisfy { user(named: $0.name)?.digest == $0.digest }
+        replacedUsers(of: old).allSatisfy { user(named: $0.name)?.digest == $0.digest }
     }
 
     /// The user of the connections that have not authenticated as another.
@@ -71,17 +95,32 @@ package final class UserTable: Sendable {
         guard changed.byteCount <= Self.mostBytesOfUser else {
             throw .tooManyRules
         }
-        let others = users.filter { $0.name != name }
-        guard others.reduce(changed.byteCount, { $0 + $1.byteCount }) <= Self.mostBytes else {
-            throw .tooManyRulesInTotal
-        }
-        return try UserTable(Self.sorted(others + [changed])).checked()
+        let table: UserTable = replacing(name, by: changed)
+        guard table.byteCount <= Self.mostBytes else { throw .tooManyRulesInTotal }
+        return try table.checked()
     }
 
     /// Returns the table without these users, and the number of them that existed.
     func removing(_ names: [[UInt8]]) throws(KVError) -> (UserTable, count: Int) {
-        let left = users.filter { !names.contains($0.name) }
-        return (try UserTable(left).checked(), users.count - left.count)
+        var left: [User] = users
+        var sums: (digest: UInt64, byteCount: Int) = (digest, byteCount)
+        for index in Set(names.compactMap(index(of:))).sorted(by: >) {
+            let user: User = left.remove(at: index)
+            sums = (sums.digest &- user.digest, sums.byteCount - user.byteCount)
+        }
+        return (try UserTable(left, sums: sums).checked(), users.count - left.count)
+    }
+
+    private func replacing(_ name: [UInt8], by user: User) -> UserTable {
+        var all: [User] = users
+        let old: User? = index(of: name).map { all.remove(at: $0) }
+        all.insert(user, at: position(of: name))
+        return UserTable(
+            all,
+            sums: (
+                digest &- (old?.digest ?? 0) &+ user.digest,
+                byteCount - (old?.byteCount ?? 0) + user.byteCount
+            ))
     }
 
     /// Throws unless some user can still change users, so that an operator can always correct a mistake.

@@ -151,8 +151,10 @@ package struct Change {
     /// - Parameters:
     ///   - changes: The records, as ``News`` has encoded them.
     ///   - withStrings: True to visit the keys with a string value too.
+    ///   - withGroups: False to skip the changes that a ``ChangedGroup`` describes.
     package static func visitCollections(
-        in changes: [UInt8], withStrings: Bool, _ body: (_ database: UInt8, _ key: [UInt8]?) -> Void
+        in changes: [UInt8], withStrings: Bool, withGroups: Bool = true,
+        _ body: (_ database: UInt8, _ key: [UInt8]?) -> Void
     ) {
         var reader = ByteReader(changes)
         do throws(DecodingFailure) {
@@ -161,9 +163,11 @@ package struct Change {
                 let isReplaced: Bool = kind == .replaced
                 let database: UInt8 = try reader.read()
                 let isString = try reader.read(UInt8.self) == 1
-                (_, _) = (try reader.read(Int64.self), try reader.read(UInt16.self))
+                _ = try reader.read(Int64.self)
+                let cause: Cause = try Cause(from: &reader)
                 let (key, _) = (try reader.readCountedRange(), try reader.readCountedRange())
                 if isString, !withStrings { continue }
+                if !withGroups, !isString, kind == .set, cause.concernsOneGroup { continue }
                 guard isReplaced || kind?.isOfKey == true else { continue }
                 body(
                     database,

@@ -65,6 +65,9 @@ package final class News {
     @safe @exclusivity(unchecked) var hint: EventHint = EventHint()
     /// The streams in which the running command has created a consumer. The set is never iterated.
     @safe @exclusivity(unchecked) var streamsWithNewConsumer: Set<[UInt8]> = []
+    /// True while a consumer takes the ``changedGroups`` after every entry.
+    @safe @exclusivity(unchecked) package var recordsGroups: Bool = false
+    package var changedGroups: [ChangedGroup] = []
     /// Tells whether a client listens to keyspace notifications.
     package var hasEventListeners: () -> Bool = { false }
     /// The cached result of `hasEventListeners` for the current entry; nil until a command needs it.
@@ -196,6 +199,10 @@ package final class News {
     /// Notes a change that a transaction has made to the copy of a key.
     func note(_ event: KeyResult.Event, of key: ByteView, in database: UInt8) {
         guard unsafe isWatched else { return }
+        if recordsGroups, event.cause.concernsOneGroup {
+            changedGroups.append(
+                ChangedGroup(stream: DatabaseKey(key.bytes, in: database), name: nil))
+        }
         guard event.kind != .unchanged else {
             return noteUnchanged(key, event.deadline ?? .max, in: database, by: event.cause)
         }

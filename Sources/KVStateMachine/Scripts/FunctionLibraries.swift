@@ -80,14 +80,19 @@ struct FunctionLibraries {
         functions[name.lowercased()]
     }
 
+    func library(named name: String) -> Library? {
+        all[position(of: name)...].first.flatMap { $0.compiled.name == name ? $0 : nil }
+    }
+
+    private func position(of name: String) -> Int { all.partitionPoint { $0.compiled.name < name } }
+
     /// Adds a library. If it throws, nothing has changed.
     mutating func add(_ library: Library, mayReplace: Bool, in revision: LuaRevision)
         throws(KVError)
     {
         let name = library.compiled.name
-        // Search from the end, because a snapshot restores the libraries in order.
-        let place = all.lastIndex { $0.compiled.name < name }.map { $0 + 1 } ?? 0
-        let old = all[place...].first.flatMap { $0.compiled.name == name ? $0 : nil }
+        let place: Int = position(of: name)
+        let old: Library? = self.library(named: name)
         guard old == nil || mayReplace else {
             throw KVError("ERR Library '\(name)' already exists")
         }
@@ -112,8 +117,8 @@ struct FunctionLibraries {
 
     /// - Returns: Whether there was such a library.
     mutating func remove(_ name: String) -> Bool {
-        guard let place = all.firstIndex(where: { $0.compiled.name == name }) else { return false }
-        let library = all.remove(at: place)
+        guard self.library(named: name) != nil else { return false }
+        let library: Library = all.remove(at: position(of: name))
         for function in library.compiled.functions { functions[function.name.lowercased()] = nil }
         size -= library.size
         digest &-= library.digest

@@ -159,7 +159,8 @@ private enum FunctionRequest {
             let library = try FunctionLibraries.Library(text, in: &store.scripting)
             // Cluster clients send the command to every node.
             let isRepeat: Bool =
-                store.isSharded && store.scripting.libraries.all.contains { $0.text == text }
+                store.isSharded
+                && store.scripting.libraries.library(named: library.compiled.name)?.text == text
             try store.scripting.libraries.add(
                 library, mayReplace: mayReplace || isRepeat, in: store.scripting.revision)
             return .bytes(Array(library.compiled.name.utf8))

@@ -34,7 +34,12 @@ struct ScriptCache: Sendable {
 
     private var scriptOfName: [String: Script] = [:]
     private var nameOfText: [[UInt8]: String] = [:]
+    private var compiledTexts: CompiledTexts = CompiledTexts()
     private var uses: UInt64 = 0
+    /// The next scripts to evict, the least recently used last. One that has been used since is skipped.
+    private var victims: [(name: String, lastUse: UInt64)] = []
+    /// The number of compiled scripts that are not ``kept``.
+    private var unkeptCount: Int = 0
     private(set) var size = 0
     /// Not part of the state.
     private(set) var evictedCount: Int = 0
@@ -56,9 +61,7 @@ struct ScriptCache: Sendable {
     init(limit: Int = mostBytes) { self.limit = limit }
 
     var isEmpty: Bool { scriptOfName.isEmpty && kept.count == 0 }
-    var count: Int {
-        kept.count + scriptOfName.keys.count { kept.text(named: $0) == nil }  // unordered: a count
-    }
+    var count: Int { kept.count + unkeptCount }
 
     /// The contribution to the state hash; 0 if there is no script.
     var digest: UInt64 { compiledDigest &+ kept.digest &+ (tracksOrigins ? 1 : 0) }
@@ -70,7 +73,10 @@ struct ScriptCache: Sendable {
 
     func contains(_ name: String) -> Bool { text(named: name) != nil }
 
-    func hasCompiled(_ text: [UInt8]) -> Bool { nameOfText[text] != nil }
+    var texts: ScriptTexts {
+        ScriptTexts(
+            compiled: compiledTexts, kept: kept, tracksOrigins: tracksOrigins, digest: textsDigest)
+    }
 
     /// True if the script stays until the next flush under ``StoreFeature/keptScripts``.
     func keeps(_ name: String) -> Bool {
@@ -84,6 +90,7 @@ struct ScriptCache: Sendable {
 
     mutating func keep(_ text: [UInt8], named name: String) {
         trackOrigins()
+        if scriptOfName[name] != nil, kept.text(named: name) == nil { unkeptCount -= 1 }
         kept.insert(text, named: name)
     }
 
@@ -93,6 +100,7 @@ struct ScriptCache: Sendable {
         for (name, script) in scriptOfName {  // unordered: `kept` sorts them
             kept.insert(script.text, named: name)
         }
+        unkeptCount = 0
     }
 
     static func digest(of text: [UInt8]) -> UInt64 {
@@ -141,20 +149,36 @@ struct ScriptCache: Sendable {
         let script = Script(compiled: compiled, text: text, textDigest: textDigest, lastUse: uses)
         scriptOfName[compiled.digest] = script
         nameOfText[text] = compiled.digest
+        compiledTexts.insert(text, named: compiled.digest)
         size += script.size
         compiledTextsDigest &+= textDigest
         compiledDigest &+= script.digest
-        while size > limit,
-            let oldest = scriptOfName.min(by: { $0.value.lastUse < $1.value.lastUse })
-        {
-            remove(oldest.key)
+        if kept.text(named: compiled.digest) == nil { unkeptCount += 1 }
+        while size > limit, let name = takeLeastRecentlyUsed() {
+            remove(name)
             evictedCount += 1
         }
+    }
+
+    /// - Complexity: Amortized O(log n), because each sorted script is evicted or used again before the next sort.
+    private mutating func takeLeastRecentlyUsed() -> String? {
+        while !scriptOfName.isEmpty {
+            if victims.isEmpty {
+                victims = scriptOfName.map { ($0.key, $0.value.lastUse) }  // unordered: sorted
+                victims.sort { $0.lastUse > $1.lastUse }
+                assert(WorkProbe.note(visits: victims.count))
+            }
+            let (name, lastUse): (String, UInt64) = victims.removeLast()
+            if scriptOfName[name]?.lastUse == lastUse { return name }
+        }
+        return nil
     }
 
     private mutating func remove(_ name: String) {
         guard let script = scriptOfName.removeValue(forKey: name) else { return }
         nameOfText[script.text] = nil
+        compiledTexts.remove(script.text, named: name)
+        if kept.text(named: name) == nil { unkeptCount -= 1 }
         size -= script.size
         compiledTextsDigest &-= script.textDigest
         compiledDigest &-= script.digest

@@ -46,6 +46,7 @@ struct ScriptEngine {
         machine.use(
             revision, hasRedis8Libraries: semantics.has(.redis8Scripting),
             limits: semantics.has(.scriptSettings) ? limits : LuaLimits())
+        machine.keepsLibrariesLoaded = semantics.has(.loadedLibraries)
         self.machine = machine
         return machine
     }

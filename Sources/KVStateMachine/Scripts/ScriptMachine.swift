@@ -19,6 +19,10 @@ final class ScriptMachine {
     }
 
     var lua: LuaMachine
+    /// See ``StoreFeature/loadedLibraries``.
+    var keepsLibrariesLoaded: Bool = false
+    /// The steps that the latest start was charged for a library that was already loaded. They took no time.
+    private(set) var skippedSteps: Int = 0
     /// The limits of a test, which replace the settings.
     private let fixedLimits: LuaLimits?
     private let hashSeed: UInt64
@@ -49,6 +53,7 @@ final class ScriptMachine {
         _ program: Program, keyCount: Int, argumentCount: Int, from call: inout CommandCall,
         seed random: UInt64, spent: Int, sharing values: LongValues
     ) -> Int {
+        skippedSteps = 0
         switch program {
         case .script(let script):
             unsafe lua.start(
@@ -63,9 +68,15 @@ final class ScriptMachine {
             let keys: [[UInt8]] = (0..<keyCount).map { _ in call.next().bytes }
             let arguments: [[UInt8]] = (0..<argumentCount).map { _ in values.bytes(of: call.next())
             }
-            lua.start(
-                function, of: library, keys: keys, arguments: arguments, random: random,
-                spent: spent)
+            if keepsLibrariesLoaded {
+                skippedSteps = lua.startLoaded(
+                    function, of: library, keys: keys, arguments: arguments, random: random,
+                    spent: spent)
+            } else {
+                lua.start(
+                    function, of: library, keys: keys, arguments: arguments, random: random,
+                    spent: spent)
+            }
         }
         return lua.revision == .original ? 0 : max(0, lua.limits.steps - spent) - lua.stepsLeft
     }

@@ -119,7 +119,8 @@ enum ScriptCommands: CommandFamily {
                 script, keyCount: keyCount, argumentCount: wordCount - keyCount, from: &call,
                 seed: machine.nextSeed(in: store.databases.first),
                 spent: store.scripting.transactionSteps ?? 0, sharing: store.allocator.longValues)
-            store.lookups.handledBytes += startupSteps / ScriptRun.stepsOfMicrosecond * 1024
+            store.lookups.handledBytes +=
+                (startupSteps - machine.skippedSteps) / ScriptRun.stepsOfMicrosecond * 1024
             return ScriptRun(
                 on: machine, rights, for: caller, database: call.command.database,
                 startupSteps: startupSteps)

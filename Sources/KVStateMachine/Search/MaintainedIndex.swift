@@ -20,6 +20,8 @@ final class MaintainedIndex {
     var successor: MaintainedIndex?
     var isSuccessor: Bool = false
     var isKept: Bool = true
+    /// True while ``SearchIndexes`` lists it among those that may have work.
+    var isActive: Bool = false
     var keptDocumentBytes: Int = 0
 
     init(_ definition: IndexDefinition, _ rules: SearchRules, _ secret: PlaceSecret) {
@@ -31,6 +33,12 @@ final class MaintainedIndex {
     /// A running total of the memory that has been retained for queries on this index.
     var keptBytes: Int { keptDocumentBytes + contents.keptBytes }
     var isBuilt: Bool { walk.place == nil && found.isEmpty }
+    /// True if it has nothing to read, to build or to free, and does not wait to replace another index.
+    var isIdle: Bool {
+        changed.isEmpty && deferred.isEmpty && isBuilt && hiddenCursor == nil && !isSuccessor
+            && !contents.hasUnusedTerms && !contents.isUpdating
+    }
+
     var progress: Double { isBuilt ? 1 : min(0.999_999, walk.progress) }
 
     /// Begins to index a key that was taken from one of the queues.

@@ -45,23 +45,29 @@ final class SearchIndexes: WriteObserver {
     private var indexes: [MaintainedIndex] = []
     /// The elements of `indexes`, followed by their successors.
     private var maintained: [MaintainedIndex] = []
+    /// Those of them that may have work. The others are never searched for any.
+    private var active: [MaintainedIndex] = []
+    /// nil until a key changes after the indexes have.
+    private var coverage: IndexCoverage?
+    /// The elements of `indexes`. Only looked up.
+    private var byName: [[UInt8]: MaintainedIndex] = [:]
     private var discarded: [MaintainedIndex] = []
     /// The catalog and the indexes at the ``Savepoint``, if they have been replaced since.
     private var saved: (catalog: IndexCatalog, indexes: [MaintainedIndex])?
 
     func index(of definition: IndexDefinition) -> MaintainedIndex? {
-        indexes.first { $0.contents.definition === definition }
+        byName[definition.name].flatMap { $0.contents.definition === definition ? $0 : nil }
     }
 
     /// The first index that is being built.
-    var unbuilt: MaintainedIndex? { indexes.first { !$0.isBuilt } }
+    var unbuilt: MaintainedIndex? { active.first { !$0.isSuccessor && !$0.isBuilt } }
     var unbuiltSuccessor: MaintainedIndex? { maintained[indexes.count...].first { !$0.isBuilt } }
     private var hasBuiltSuccessor: Bool { maintained[indexes.count...].contains(where: \.isBuilt) }
     var hasMarkedKeys: Bool { mayHaveWork && nextQueue(in: .all(building: nil)) != nil }
 
     var hasGarbage: Bool {
         !discarded.isEmpty || !queries.garbage.isEmpty || hasBuiltSuccessor
-            || maintained.contains {
+            || active.contains {
                 $0.hiddenCursor != nil || $0.contents.hasUnusedTerms && !$0.contents.isUpdating
             }
     }
@@ -75,14 +81,9 @@ final class SearchIndexes: WriteObserver {
         if new.isEmpty { keyspace.hook.remove(self) }
         catalog = new
         digest = new.isEmpty ? 0 : new.encoded.withView { ValueDigest($0).rawValue | 1 }
-        // The dictionary is never iterated, so its order does not matter.
-        var old: [[UInt8]: MaintainedIndex] = [:]
-        for index in indexes { old[index.contents.definition.name] = index }
         replaceIndexes(
-            by: new.definitions.map { definition in
-                old[definition.name].flatMap { $0.contents.definition === definition ? $0 : nil }
-                    ?? MaintainedIndex(definition, rules, keyspace.secret)
-            })
+            by: new.definitions.map { index(of: $0) ?? MaintainedIndex($0, rules, keyspace.secret) }
+        )
     }
 
     private func save(in keyspace: borrowing Keyspace) {
@@ -125,7 +126,9 @@ final class SearchIndexes: WriteObserver {
         }
         queries.close { !$0.index.isKept }
         discarded = (discarded + old).filter { !$0.isKept }
-        indexes = new
+        (indexes, active, coverage, byName) = (new, maintained, nil, [:])
+        for index in maintained { index.isActive = true }
+        for index in new { byName[index.contents.definition.name] = index }
         byteCount = new.reduce(0) { $0 + $1.contents.byteCount }
         hasChanges = maintained.contains { !$0.changed.isEmpty }
         (mayHaveWork, lease) = (true, nil)
@@ -170,8 +173,32 @@ final class SearchIndexes: WriteObserver {
 
     /// About how much of ``byteCount`` a key of database 0 accounts for.
     func byteCount(of key: ByteView) -> Int {
-        indexes.lazy.map(\.contents).filter { $0.definition.covers(key) }
-            .reduce(0) { $0 + $1.byteCount / max(1, $1.documentCount) }
+        var sum: Int = 0
+        forEachIndex(covering: key) { index in
+            guard !index.isSuccessor else { return }
+            sum += index.contents.byteCount / max(1, index.contents.documentCount)
+        }
+        return sum
+    }
+
+    @inline(__always)
+    private func forEachIndex(covering key: ByteView, _ body: (MaintainedIndex) -> Void) {
+        guard !maintained.isEmpty else { return }
+        let current: IndexCoverage = coverage ?? IndexCoverage(maintained)
+        coverage = current
+        current.forEachIndex(covering: key, body)
+    }
+
+    private func activate(_ index: MaintainedIndex) {
+        if index.isKept, !exchange(&index.isActive, with: true) { active.append(index) }
+    }
+
+    private func deactivateIdleIndexes() {
+        assert(WorkProbe.note(visits: active.count))
+        active.removeAll { index in
+            index.isActive = !index.isIdle
+            return !index.isActive
+        }
     }
 
     /// Marks a key for reindexing.
@@ -180,7 +207,8 @@ final class SearchIndexes: WriteObserver {
     @discardableResult
     func mark(_ key: ByteView, isDeferred: Bool) -> Int {
         var count: Int = 0
-        for index in maintained where index.contents.definition.covers(key) {
+        forEachIndex(covering: key) { index in
+            activate(index)
             (isDeferred ? index.deferred : index.changed).add(key.bytes)
             (hasChanges, mayHaveWork) = (hasChanges || !isDeferred, true)
             if !index.isSuccessor { count += 1 }
@@ -190,7 +218,10 @@ final class SearchIndexes: WriteObserver {
 
     /// Schedules a check of the hidden documents of a slot move, which removes those whose keys were not adopted.
     func endMove() {
-        for index in maintained { (index.hiddenCursor, mayHaveWork) = (0, true) }
+        for index in maintained {
+            (index.hiddenCursor, mayHaveWork) = (0, true)
+            activate(index)
+        }
     }
 
     func close(_ query: OpenQuery, _ reply: SearchReply) {
@@ -200,6 +231,7 @@ final class SearchIndexes: WriteObserver {
         queries.garbage.collect(&steps)
         if !queries.garbage.isEmpty || query.index.contents.hasUnusedTerms {
             (mayHaveWork, hasUnloggedWork) = (true, true)
+            activate(query.index)
         }
     }
 
@@ -243,6 +275,7 @@ final class SearchIndexes: WriteObserver {
                         for: target.contents.definition, &steps, in: store.databases.first))
                 if store.databases.first.hasColdValues { left = 0 }
             } else {
+                deactivateIdleIndexes()
                 return true
             }
         }
@@ -255,7 +288,7 @@ final class SearchIndexes: WriteObserver {
                 by: indexes.map { $0.successor?.isBuilt == true ? $0.successor ?? $0 : $0 })
         }
         queries.garbage.collect(&steps)
-        for index in maintained {
+        for index in active {
             if !index.contents.isUpdating { index.proceed(&steps) }
             while steps > 0, var cursor = index.hiddenCursor.take(),
                 let key = index.contents.hiddenKey(at: &cursor)
@@ -267,16 +300,17 @@ final class SearchIndexes: WriteObserver {
         while saved == nil, discarded.last?.contents.dismantle(&steps) == true {
             discarded.removeLast()
         }
-        mayHaveWork = hasMarkedKeys || hasGarbage || maintained.contains { !$0.isBuilt }
+        deactivateIdleIndexes()
+        mayHaveWork = hasMarkedKeys || hasGarbage || active.contains { !$0.isBuilt }
     }
 
     private func nextQueue(in scope: Scope) -> (MaintainedIndex, KeyQueue)? {
-        if hasChanges, let index = maintained.first(where: { !$0.changed.isEmpty }) {
+        if hasChanges, let index = active.first(where: { !$0.changed.isEmpty }) {
             return (index, index.changed)
         }
         hasChanges = false
         guard case .all(let target) = scope else { return nil }
-        if let index = maintained.first(where: { !$0.deferred.isEmpty }) {
+        if let index = active.first(where: { !$0.deferred.isEmpty }) {
             return (index, index.deferred)
         }
         return target.flatMap { $0.found.isEmpty ? nil : ($0, $0.found) }

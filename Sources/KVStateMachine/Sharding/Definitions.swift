@@ -19,15 +19,22 @@ package final class Definitions: Sendable {
     /// indexes if the top bit of the flush count is set, the script limits if the next bit is set, and the users if
     /// there are any.
     private let encoded: [UInt8]
-    private let scripts: ScriptCache
+    private let scripts: ScriptTexts
 
     private static var hasIndexes: UInt64 { 1 << 63 }
     private static var hasScriptLimits: UInt64 { 1 << 62 }
 
-    package init(of store: borrowing KVStore, at index: LogIndex) {
+    /// - Parameter earlier: The definitions at an earlier entry of the same log.
+    package init(of store: borrowing KVStore, at index: LogIndex, after earlier: Definitions? = nil)
+    {
         self.index = index
         version = store.definitionsVersion
         secret = store.databases.first.secret.rawValue
+        scripts = store.scripting.scripts.texts
+        if let earlier, earlier.version == version {
+            encoded = earlier.encoded
+            return
+        }
         var writer: ByteWriter = ByteWriter()
         writer.write(version)
         let catalog: IndexCatalog = store.search.catalog
@@ -41,15 +48,14 @@ package final class Definitions: Sendable {
         if flagged & Self.hasScriptLimits != 0 { settings.writeSettings(to: &writer) }
         if !store.users.isEmpty { store.users.write(to: &writer) }
         encoded = writer.bytes
-        scripts = store.scripting.scripts
     }
 
     package func isCurrent(in store: borrowing KVStore) -> Bool {
         version == store.definitionsVersion
-            && scripts.textsDigest == store.scripting.scripts.textsDigest
+            && scripts.digest == store.scripting.scripts.textsDigest
     }
 
-    package func hasScript(withText text: [UInt8]) -> Bool { scripts.hasCompiled(text) }
+    package func hasScript(withText text: [UInt8]) -> Bool { scripts.compiled.contains(text) }
 
     /// True if no group may evict the script.
     package func keepsScript(named name: String) -> Bool { scripts.keeps(name) }

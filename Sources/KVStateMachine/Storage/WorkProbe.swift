@@ -3,7 +3,7 @@
 /// Counts the work that the store really does, so that tests can compare it with what commands are charged.
 ///
 /// The primitives that touch elements and bytes report here from inside `assert`, so release builds contain none of it.
-final class WorkProbe: @unchecked Sendable {
+package final class WorkProbe: @unchecked Sendable {
     /// Bytes that were hashed, compared or copied. An element or an argument counts as ``elementBytes``.
     private var bytes = 0
 
@@ -16,6 +16,10 @@ final class WorkProbe: @unchecked Sendable {
         current.withValue(probe, operation: body)
         return probe.bytes
     }
+
+    /// Counts the elements of a table that were visited.
+    /// - Returns: Always true, for `assert`.
+    package static func note(visits count: Int) -> Bool { note(bytes: count * elementBytes) }
 
     /// - Returns: Always true, for `assert`.
     static func note(bytes count: Int = elementBytes) -> Bool {

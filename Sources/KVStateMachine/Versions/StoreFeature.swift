@@ -116,6 +116,8 @@ package enum StoreFeature: Sendable {
     case swapRevisions
     /// Scripts from `SCRIPT LOAD` are never evicted.
     case keptScripts
+    /// A function finds its library as `FUNCTION LOAD` has left it, so the library's text need not run for each call.
+    case loadedLibraries
     /// The LFU and random eviction policies.
     case allEvictionPolicies
     /// Values of up to 512 MiB.
@@ -158,6 +160,7 @@ package enum StoreFeature: Sendable {
             16
         case .revisedSteps: 17
         case .slicedMoves: 17
+        case .loadedLibraries: 17
         case .steadyTTLs, .readTrials, .groupVersions, .release5Commands, .independentCommands,
             .atomicLimits, .swapRevisions, .keptScripts, .allEvictionPolicies, .largeValues:
             17

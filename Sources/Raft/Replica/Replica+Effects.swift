@@ -49,6 +49,7 @@ extension Replica {
         switch effect {
         case .send(let message, let peer):
             send(.message(message), to: peer, at: now)
+            if message.confirmsRead { timekeeper.lastRead = timekeeper.clusterTime(at: now) }
             if case .heartbeat = message,
                 let receipt = proposals.admissions.receipt(for: peer, in: core.term)
             {
@@ -89,9 +90,9 @@ extension Replica {
             }
         case .readable(let id, let index):
             containment.readConfirmed(id, at: index, into: &output)
-            reads.pending.confirmed(
-                id, at: index,
-                clock: ClockHandler.leaderTime(attachment.clock, timekeeper, core, at: now))
+            timekeeper.lastRead = ClockHandler.leaderTime(
+                attachment.clock, timekeeper, core, at: now)
+            reads.pending.confirmed(id, at: index, clock: timekeeper.lastRead)
         case .readRefused(let id): reads.pending.refused(id)
         case .readsLost: reads.pending.lost()
         case .roleChanged(let state):

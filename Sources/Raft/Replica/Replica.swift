@@ -157,7 +157,7 @@ package struct Replica: Sendable {
             timekeeper.checkClocks(core, options, at: now, events: &output.clockEvents)
         }
         ClockHandler.tickIfDue(
-            &timekeeper, core, applyQueue, interval: options.tickInterval, at: now, into: &output)
+            &timekeeper, core, applyQueue, options, at: now, into: &output)
         performActions(at: now)
         if applyQueue.awaitsCopy { installCopyIfDue(at: time) }
         if VersionHandler.mayRaise(versions, core, applied: applyQueue.applied) {
@@ -189,7 +189,7 @@ package struct Replica: Sendable {
         if let other = announcer.deadline { deadline = min(deadline, other) }
         if let other = reads.deadline(core, options) { deadline = min(deadline, other) }
         if let other = ClockHandler.deadline(
-            timekeeper, core, applyQueue, interval: options.tickInterval, at: now)
+            timekeeper, core, applyQueue, options, at: now)
         {
             deadline = min(deadline, other)
         }

@@ -57,6 +57,11 @@ public struct ReplicaOptions: Sendable, Hashable {
     public var largeCommandBytes: Int = 0
     /// The minimum interval between the empty entries (ticks) that a leader appends to fire state machine timers.
     public var tickInterval: Interval = .milliseconds(10)
+    /// The minimum interval between ticks while no read waits for a timer, if it is longer than ``tickInterval``.
+    ///
+    /// Every member syncs each tick. A longer interval lets many timers share one, and fires them up to that much later.
+    /// It does not delay work that the state machine has spread over several entries.
+    public var idleTickInterval: Interval = .milliseconds(0)
     /// How far wall clocks may move cluster time ahead of the log when the whole cluster starts.
     ///
     /// If you set this limit, a longer jump is always refused. If you leave it unset, a jump of

@@ -11,6 +11,8 @@ package struct Timekeeper: Sendable {
     /// When cluster time is next compared with the wall clocks, in ``checkClocks(_:_:at:events:)``.
     private(set) var nextCheck: MonotonicTime = .zero
     private var lastTick: MonotonicTime = .zero
+    /// The cluster time at which a read was last confirmed. That read waits for the timers that were due by then.
+    var lastRead: ClusterTime = .zero
     /// The milliseconds that the service subtracts from cluster time. See ``RaftNode/setClockLead(milliseconds:)``.
     var lead: Int64 = 0
     /// True if cluster time should jump forward, provided that this ends no timer, session or idempotency token early.

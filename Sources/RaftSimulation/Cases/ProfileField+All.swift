@@ -128,6 +128,7 @@ extension ProfileField {
             ProfileField("options.commandBytes", \.options.commandBytes),
             ProfileField("options.largeCommandBytes", \.options.largeCommandBytes),
             ProfileField("options.tickInterval", \.options.tickInterval),
+            ProfileField("options.idleTickInterval", \.options.idleTickInterval),
             .clockJumpLimit,
             ProfileField("options.clockAlarmOffset", \.options.clockAlarmOffset),
             ProfileField("options.stateCheckInterval", \.options.stateCheckInterval),

@@ -14,17 +14,16 @@ package struct ProcessServices: Sendable {
         /// That of the child processes that have ended.
         let children: Time
         let callingThread: Time
-        let peakResidentBytes: Int
 
-        package init(process: Time, children: Time, callingThread: Time, peakResidentBytes: Int) {
+        package init(process: Time, children: Time, callingThread: Time) {
             self.children = children
             self.process = process
             self.callingThread = callingThread
-            self.peakResidentBytes = peakResidentBytes
         }
     }
 
     package var usage: (@Sendable () -> Usage)?
+    package var peakResidentBytes: (@Sendable () -> Int)?
     package var peerTraffic: (@Sendable () -> PeerTraffic)?
     /// Reads the monotonic clock. A front end calls it once per reply batch, because one iteration can take long.
     /// It also ends the slices of long reads.

@@ -273,6 +273,8 @@ extension ServerOptions {
         configuration.options.core.usesLeases = usesLeases
         configuration.options.windowBytes = Self.windowBytes
         configuration.options.allowLargeValues()
+        // Redis also looks for expired keys ten times a second.
+        configuration.options.idleTickInterval = .milliseconds(100)
         configuration.memoryBudget = budget
         configuration.scrubInterval = scrub.interval
         residentMemory?.fit(&configuration.options, among: 1)

@@ -2,7 +2,8 @@
 """A cluster that nobody uses writes nothing, and one where everything expires at once goes on serving.
 
 The last index of every member's log stands still while nobody writes: with no key, with keys without limits,
-and with keys whose limits are far away. Then a hundred thousand keys expire at one moment while clients
+and with keys whose limits are far away. Keys that expire one after the other share entries.
+Then a hundred thousand keys expire at one moment while clients
 write: they go in pieces of 1,024 an entry, no write waits for all of them, and when they are gone the log
 stands still again.
 """
@@ -11,7 +12,7 @@ stands still again.
 # topic = "time"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 35
+# seconds = 38
 # timed = true
 # settings = ["io-threads", "sharded"]
 
@@ -156,6 +157,21 @@ def check_purge_entries(cluster, count):
     say(f"{count:,} keys went in {plural(entries, 'entry')} of the log".replace("entrys", "entries"))
 
 
+def check_steady_expiry(cluster):
+    """Keys that expire every 10 ms while nobody reads share an entry each 100 ms."""
+    leader, count = cluster.leader(), 200
+    purged = expired(cluster, leader)
+    with wire.Wire(leader.client_port, timeout=30) as connection:
+        connection.send_bytes(
+            b"".join(wire.encode("SET", f"{{steady}}:{i}", i, "PX", 1000 + 10 * i) for i in range(count)))
+        expect(all(connection.receive() == "OK" for _ in range(count)), "a SET has failed")
+    before = last_indexes(cluster)
+    wait_until("all keys are purged", lambda: expired(cluster, leader) >= purged + count, 20, interval=0.1)
+    entries = max(after - first for after, first in zip(last_indexes(cluster), before))
+    expect(entries <= count // 5, f"{count} keys that expire within 2 s took {entries} entries")
+    say(f"{count} keys that expire within 2 s took {entries} entries of the log")
+
+
 def body(options):
     with any_cluster() as cluster:
         cluster.start()
@@ -164,6 +180,7 @@ def body(options):
         check_rest(cluster, "keys without limits", options.seconds)
         fill(cluster.leader(), "far", 1000, "EX", 86400)
         check_rest(cluster, "keys that expire tomorrow", options.seconds)
+        check_steady_expiry(cluster)
         check_purge_entries(cluster, options.keys // 5)
         check_mass_expiry(cluster, options.keys)
         check_rest(cluster, "nothing due any more", options.seconds)

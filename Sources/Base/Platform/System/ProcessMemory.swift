@@ -7,10 +7,26 @@ internal import Glibc
 public enum ProcessMemory {
     /// How many bytes the process has in physical memory; 0 if that can't be told.
     public static var residentBytes: Int {
-        let text = (try? Files.readAll("/proc/self/statm", limit: 1024)) ?? []
-        let pages = text.split(separator: UInt8(ascii: " ")).dropFirst().first
-        return (pages.flatMap { Int(String(decoding: $0, as: UTF8.self)) } ?? 0)
-            * Int(getpagesize())
+        number(after: " ", in: "/proc/self/statm") * Int(getpagesize())
+    }
+
+    /// The highest value that ``residentBytes`` has had; 0 if that can't be told.
+    ///
+    /// The figure of `getrusage` would include the program that has started this one.
+    package static var peakResidentBytes: Int {
+        number(after: "VmHWM:", in: "/proc/self/status") * 1024
+    }
+
+    /// The number that follows the first occurrence of a label in the first 4 KiB of a file; 0 if there is none.
+    private static func number(after label: String, in path: String) -> Int {
+        let descriptor: Int32 = open(path, O_RDONLY | O_CLOEXEC)
+        guard descriptor >= 0 else { return 0 }
+        defer { close(descriptor) }
+        return withUnsafeTemporaryAllocation(of: CChar.self, capacity: 4096) { text in
+            guard let start = text.baseAddress else { return 0 }
+            text[max(0, read(descriptor, start, text.count - 1))] = 0
+            return strstr(start, label).map { strtol($0 + label.utf8.count, nil, 10) } ?? 0
+        }
     }
 
     /// Has free pieces of memory joined when they are freed, and not all at once when something large is wanted: after

@@ -179,6 +179,7 @@ extension LuaMachine {
         output.shrink(to: 1024)
         forgetArguments()
         heap.reset()
+        if activeLibrary != nil { leaveLibrary() }
     }
 
     private mutating func forgetArguments() {

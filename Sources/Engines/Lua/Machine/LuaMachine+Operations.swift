@@ -89,7 +89,7 @@ extension LuaMachine {
     }
 
     mutating func checkWritable(_ table: Value, isNative: Bool = true) throws(Fault) {
-        guard !heap.tables[table.index].isReadOnly else {
+        guard !heap.tables[table.index].isReadOnly || heap.makeWritable(table) else {
             throw fault("Attempt to modify a readonly table", hasPlace: !isNative)
         }
     }

@@ -8,6 +8,7 @@
     let shared: SharedStrings = SharedStrings()
     private var used: Int = 0
     private var pinned: Int = 0
+    private var permanent: Int = 0
     /// True if an allocation since the last ``reset()`` has not come from the buffer.
     private(set) var hasOverflowed: Bool = false
 
@@ -58,7 +59,12 @@
     }
 
     /// Keeps what has been allocated so far through every ``reset()``.
-    mutating func pin() { pinned = used }
+    mutating func pin() { (pinned, permanent) = (used, used) }
+
+    /// The same for a function library, until ``unpinLibrary()``.
+    mutating func pinLibrary() { pinned = used }
+
+    mutating func unpinLibrary() { (pinned, hasOverflowed) = (permanent, true) }
 
     mutating func reset() { (used, hasOverflowed) = (pinned, false) }
 }

@@ -32,6 +32,11 @@ struct Heap: ~Copyable {
         var bytes: Int { 100 + valueCount * 8 + frameCount * MemoryLayout<Frame>.stride }
     }
 
+    private struct OriginalTable: BitwiseCopyable {
+        let index: Int
+        let table: Table
+    }
+
     var texts = Store<Text>()
     var tables = Store<Table>()
     var closures = Store<Closure>()
@@ -53,8 +58,13 @@ struct Heap: ~Copyable {
     var threshold: Int
     /// How many may stay in use after a collection.
     private(set) var limit = 1 << 40
-    private let seed: UInt64
+    let seed: UInt64
     private var pinnedBytes = 0
+    /// The part of `pinnedBytes` that belongs to a function library.
+    private(set) var libraryBytes: Int = 0
+    /// The library's tables that the running function has changed, and its variables, as they were before the call.
+    private var originalTables: Block<OriginalTable> = Block(capacity: 1)
+    private var originalCells: Block<Value> = Block(capacity: 1)
     static let firstThreshold = 1 << 20
 
     init(seed: UInt64) {
@@ -63,6 +73,7 @@ struct Heap: ~Copyable {
     }
 
     deinit {
+        for index in 0..<originalTables.count { originalTables[index].table.free() }
         for index in 0..<texts.count where texts.isUsed(index) {
             arena.free(texts[index])
         }
@@ -89,11 +100,59 @@ struct Heap: ~Copyable {
         allow(limit)
     }
 
+    /// Pins what a function library has created. ``reset()`` undoes every later change of it.
+    /// - Precondition: It has no coroutines.
+    mutating func pinLibrary() {
+        for index in tables.pinned..<tables.count { tables[index].isReadOnly = true }
+        for index in 0..<cells.count { originalCells.append(cells[index]) }
+        texts.pinLibrary()
+        tables.pinLibrary()
+        closures.pinLibrary()
+        cells.pinLibrary()
+        arena.pinLibrary()
+        (libraryBytes, pinnedBytes) = (bytes - pinnedBytes, bytes)
+    }
+
+    /// Has the next ``reset()`` free the library.
+    mutating func unpinLibrary() {
+        originalCells = Block(capacity: 1)
+        texts.unpinLibrary()
+        tables.unpinLibrary()
+        closures.unpinLibrary()
+        cells.unpinLibrary()
+        arena.unpinLibrary()
+        (libraryBytes, pinnedBytes) = (0, pinnedBytes - libraryBytes)
+    }
+
+    /// Replaces a read-only table by a copy for the rest of the call, if it belongs to the library.
+    /// - Returns: False if it belongs to the ``World``.
+    mutating func makeWritable(_ table: Value) -> Bool {
+        guard table.index >= tables.permanent else { return false }
+        let original: Table = tables[table.index]
+        originalTables.append(OriginalTable(index: table.index, table: original))
+        tables[table.index] = original.writableCopy()
+        return true
+    }
+
+    /// Undoes the changes that a function has made to its library.
+    @inline(never)
+    private mutating func restoreLibrary() {
+        while originalTables.count > 0 {
+            let original: OriginalTable = originalTables.removeLast()
+            tables[original.index].free()
+            tables[original.index] = original.table
+        }
+        for index in 0..<originalCells.count { cells[index] = originalCells[index] }
+        originalTables.shrink(to: 64)
+        reached.shrink(to: 1024)
+    }
+
     /// Sets the bytes that a script may use besides the pinned ones.
     mutating func allow(_ bytes: Int) { limit = pinnedBytes + min(bytes, 1 << 40) }
 
     /// Frees all that came after ``pin(limit:)``.
     mutating func reset() {
+        if libraryBytes > 0 { restoreLibrary() }
         var index = texts.count
         while index > texts.pinned {
             index -= 1
@@ -114,14 +173,16 @@ struct Heap: ~Copyable {
         tables.reset { $0.free() }
         cells.reset()
         coroutines.reset { Self.free($0) }
-        if chains.count > 4096 { rebuildChains(1024) }
+        if chains.count > max(4096, 16 * texts.pinned) {
+            rebuildChains(max(1024, 2 << (Int.bitWidth - texts.pinned.leadingZeroBitCount)))
+        }
         arena.reset()
         converted.truncate(to: 0)
         converted.shrink(to: 1024)
         bytes = pinnedBytes
         // What is charged for a script must not depend on those that this machine has run before.
         takings = 0
-        threshold = Self.firstThreshold
+        threshold = Self.firstThreshold + libraryBytes
     }
 
     static func free(_ coroutine: Coroutine) {

@@ -7,8 +7,10 @@ struct Store<Object: BitwiseCopyable>: ~Copyable {
     private var objects = Block<Object>()
     private var marks = Block<Mark>()
     private var vacant = Block<UInt32>()
-    /// Objects that were there before any script. They are never freed.
+    /// The objects that were there before the script. It cannot free them.
     private(set) var pinned = 0
+    /// Those of them that belong to the ``World``. The others belong to a function library.
+    private(set) var permanent: Int = 0
 
     /// Places in use and vacant ones.
     var count: Int { objects.count }
@@ -44,7 +46,7 @@ struct Store<Object: BitwiseCopyable>: ~Copyable {
 
     /// Frees what was not reached.
     mutating func sweep(_ free: (Object) -> Void) {
-        for index in 0..<pinned { marks[index] = .unreached }
+        for index in 0..<pinned where marks[index] == .reached { marks[index] = .unreached }
         var index = objects.count
         // From behind, so that low places are used first.
         while index > pinned {
@@ -60,7 +62,12 @@ struct Store<Object: BitwiseCopyable>: ~Copyable {
         }
     }
 
-    mutating func pin() { pinned = objects.count }
+    mutating func pin() { (pinned, permanent) = (objects.count, objects.count) }
+
+    /// Pins the objects of a library too, until ``unpinLibrary()``.
+    mutating func pinLibrary() { pinned = objects.count }
+
+    mutating func unpinLibrary() { pinned = permanent }
 
     /// Frees all that came after ``pin()``.
     mutating func reset(_ free: (Object) -> Void) {
@@ -74,8 +81,8 @@ struct Store<Object: BitwiseCopyable>: ~Copyable {
         marks.truncate(to: pinned)
         vacant.truncate(to: 0)
         // One large script is not to keep its memory for ever.
-        objects.shrink(to: max(1024, pinned))
-        marks.shrink(to: max(1024, pinned))
+        objects.shrink(to: max(1024, 2 * pinned))
+        marks.shrink(to: max(1024, 2 * pinned))
         vacant.shrink(to: 1024)
     }
 }

@@ -40,6 +40,25 @@
         unsafe places?.deallocate()
     }
 
+    /// A table with the same contents and capacities, and memory of its own.
+    func writableCopy() -> Table {
+        func copy<Item>(_ items: UnsafeMutablePointer<Item>?, _ count: Int, of capacity: Int)
+            -> UnsafeMutablePointer<Item>?
+        {
+            guard let items = unsafe items else { return nil }
+            WorkMeter.note(elements: count)
+            let new: UnsafeMutablePointer<Item> = .allocate(capacity: capacity)
+            unsafe new.initialize(from: items, count: count)
+            return unsafe new
+        }
+        var table: Table = self
+        unsafe table.array = copy(array, length, of: arrayCapacity)
+        unsafe table.entries = copy(entries, entryCount, of: entryCapacity)
+        unsafe table.places = copy(places, 2 * entryCapacity, of: 2 * entryCapacity)
+        table.isReadOnly = false
+        return table
+    }
+
     var bytes: Int {
         arrayCapacity * 8 + entryCapacity * 16
             + (entryCapacity > Self.searchedInTurn ? entryCapacity * 8 : 0)

@@ -6,14 +6,16 @@ package struct IndexCatalog {
     package private(set) var definitions: [IndexDefinition] = []
     package private(set) var aliases: [(alias: [UInt8], index: [UInt8])] = []
 
+    /// The definitions by their names and aliases. Only looked up.
+    private var byName: [[UInt8]: IndexDefinition] = [:]
+
     package init() {}
 
     package var isEmpty: Bool { definitions.isEmpty }
 
     /// The index with a name or an alias.
     package func definition(named name: [UInt8]) throws -> IndexDefinition {
-        let target: [UInt8] = aliases.first { $0.alias == name }?.index ?? name
-        guard let found = definitions.first(where: { $0.name == target }) else {
+        guard let found = byName[name] else {
             // Clients look for one or the other phrase.
             throw SearchError("Unknown index name \(name.quoted): no such index")
         }
@@ -30,6 +32,7 @@ package struct IndexCatalog {
         try reserve(definition.words)
         try checkOverlap(with: definition)
         definitions.append(definition)
+        byName[definition.name] = definition
     }
 
     /// - Parameter fields: As they follow `SCHEMA`.
@@ -39,10 +42,13 @@ package struct IndexCatalog {
         let new: IndexDefinition = try old.adding(fields, rules)
         try reserve(fields)
         definitions = definitions.map { $0 === old ? new : $0 }
+        byName = byName.mapValues { $0 === old ? new : $0 }
     }
 
     package mutating func remove(_ definition: IndexDefinition) {
         definitions.removeAll { $0 === definition }
+        for (alias, index) in aliases where index == definition.name { byName[alias] = nil }
+        byName[definition.name] = nil
         aliases.removeAll { $0.index == definition.name }
     }
 
@@ -61,6 +67,7 @@ package struct IndexCatalog {
         }
         try reserve([alias, index.name])
         aliases = others + [(alias, index.name)]
+        byName[alias] = byName[index.name]
     }
 
     package mutating func removeAlias(_ alias: [UInt8]) throws {
@@ -68,6 +75,7 @@ package struct IndexCatalog {
             throw SearchError("Alias does not exist")
         }
         aliases.remove(at: position)
+        byName[alias] = nil
     }
 
     /// The stored form: the words of each definition, and then each alias with its index. A definition has more than two words.
@@ -79,10 +87,14 @@ package struct IndexCatalog {
     package init(records: [[[UInt8]]], reusing known: IndexCatalog) throws {
         for words in records {
             if words.count == 2 {
-                aliases.append((words[0], try definition(named: words[1]).name))
+                let index: IndexDefinition = try self.definition(named: words[1])
+                aliases.append((words[0], index.name))
+                byName[words[0]] = index
             } else {
                 let same: IndexDefinition? = known.definitions.first { $0.words == words }
-                definitions.append(try same ?? IndexDefinition(words))
+                let definition: IndexDefinition = try same ?? IndexDefinition(words)
+                definitions.append(definition)
+                byName[definition.name] = definition
             }
         }
     }

@@ -68,7 +68,10 @@ extension BlockingRequest.Subject {
         let entry: Entry? = key.withView { key in
             store.databases.read(database) { $0.peek(Key(key)) }
         }
-        if case .delivery(let group, _) = self { return Self.deliveries(to: group, in: entry) }
+        if case .delivery(let group, _) = self {
+            store.news.recordsGroups = true
+            return Self.deliveries(to: group, in: entry)
+        }
         guard let entry else { return (nil, 0) }
         guard !entry.isString else { return (.string, 1) }
         guard case .entry(let id) = self else { return (entry.type, entry.elements.count) }

@@ -16,6 +16,7 @@ enum StreamClaimCommands: CommandFamily {
             check: { call throws(KVError) in .elements(try ClaimRequest(&call).ids.count) }
         ) { keyspace, call throws(KVError) in
             let request = try ClaimRequest(&call)
+            keyspace.willChange(group: request.group, of: request.key)
             let group = try group(request.group, of: request.key, in: keyspace)
             var work = ClaimedEntries(
                 Claim(request, of: group.number, at: call.now, keyspace.semantics), request,
@@ -39,6 +40,7 @@ enum StreamClaimCommands: CommandFamily {
             }
         ) { keyspace, call throws(KVError) in
             let request = try ClaimRequest(&call, isAutomatic: true)
+            keyspace.willChange(group: request.group, of: request.key)
             let group = try group(request.group, of: request.key, in: keyspace).number
             return ClaimedRange(
                 Claim(request, of: group, at: call.now, keyspace.semantics),

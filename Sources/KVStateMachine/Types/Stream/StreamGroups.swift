@@ -25,6 +25,7 @@ enum StreamGroupCommands: CommandFamily {
         ) { keyspace, call throws(KVError) in
             let change = try GroupChange(&call)
             keyspace.news.hint.variant = change.eventVariant
+            keyspace.willChange(group: change.name, of: change.key)
             if case .removeConsumer(let name) = change.action {
                 let elements = try keyspace.elements(of: Key(change.key), .stream)
                 let group = try change.group(in: elements)
@@ -62,6 +63,7 @@ enum StreamGroupCommands: CommandFamily {
             }
         ) { keyspace, call throws(KVError) in
             let (key, name, ids) = (call.key(), call.next(), try call.entryIDs())
+            keyspace.willChange(group: name, of: key.bytes)
             return try keyspace.change(key, .stream) { tree throws(KVError) in
                 guard let group = tree.elements.group(name)?.number else { return .integer(0) }
                 var count: Int64 = 0
@@ -136,7 +138,7 @@ private struct GroupChange {
     }
 
     let key: ByteView
-    private let name: ByteView
+    let name: ByteView
     let action: Action
     private var read: Int64?
 

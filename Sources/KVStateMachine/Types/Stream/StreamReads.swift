@@ -44,6 +44,7 @@ enum StreamReadCommands: CommandFamily {
         ) { keyspace, call throws(KVError) in
             let request = try StreamRequest(&call)
             for stream in request.streams {
+                keyspace.willChange(group: request.group, of: stream.key)
                 let elements = try keyspace.elements(of: Key(stream.key), .stream)
                 guard elements.group(request.group) != nil else {
                     throw .noGroup(

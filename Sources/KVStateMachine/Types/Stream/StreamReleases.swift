@@ -16,6 +16,7 @@ enum StreamReleaseCommands: CommandFamily {
             guard let group = try keyspace.elements(of: Key(key), .stream).group(name) else {
                 throw .noGroup(name, of: key)
             }
+            keyspace.willChange(group: name, of: key)
             return try ReleasedEntries(key, group.number, &call)
         }.keyFlags("RW update").withoutNotifications.loading(.streamIDs())
     ]

@@ -11,22 +11,33 @@ enum ClockHandler {
 
     @inline(__always)
     static func tickIfDue(
-        _ timekeeper: inout Timekeeper, _ core: RaftCore, _ queue: ApplyQueue, interval: Interval,
-        at now: Moment, into output: inout ReplicaOutput
+        _ timekeeper: inout Timekeeper, _ core: RaftCore, _ queue: ApplyQueue,
+        _ options: ReplicaOptions, at now: Moment, into output: inout ReplicaOutput
     ) {
-        guard let timer = queue.machineDeadline, needsTick(core, queue),
-            timekeeper.takeTick(for: timer, interval: interval, at: now)
-        else { return }
+        guard let timer = queue.machineDeadline, needsTick(core, queue) else { return }
+        let interval: Interval = interval(before: timer, timekeeper, queue, options)
+        guard timekeeper.takeTick(for: timer, interval: interval, at: now) else { return }
         output.request(.appendUrgentTick)
     }
 
     @inline(__always)
     static func deadline(
-        _ timekeeper: Timekeeper, _ core: RaftCore, _ queue: ApplyQueue, interval: Interval,
+        _ timekeeper: Timekeeper, _ core: RaftCore, _ queue: ApplyQueue, _ options: ReplicaOptions,
         at now: Moment
     ) -> MonotonicTime? {
         guard let timer = queue.machineDeadline, needsTick(core, queue) else { return nil }
+        let interval: Interval = interval(before: timer, timekeeper, queue, options)
         return timekeeper.nextTick(for: timer, interval: interval, at: now)
+    }
+
+    /// The minimum time between the previous tick and the one that fires a timer.
+    @inline(__always)
+    private static func interval(
+        before timer: ClusterTime, _ timekeeper: Timekeeper, _ queue: ApplyQueue,
+        _ options: ReplicaOptions
+    ) -> Interval {
+        let isUrgent: Bool = timer <= max(queue.appliedTime, timekeeper.lastRead)
+        return isUrgent ? options.tickInterval : max(options.tickInterval, options.idleTickInterval)
     }
 
     /// The leader's cluster time when it confirmed a read.
@@ -63,5 +74,15 @@ enum ClockHandler {
         else { return }
         timekeeper.jump(to: time, at: now, events: &output.clockEvents)
         output.request(.appendUrgentTick)
+    }
+}
+
+extension Message {
+    /// True if the message gives a follower a read index, together with the leader's clock.
+    @inline(__always)
+    var confirmsRead: Bool {
+        if case .syncNotice(let notice) = self { return notice.readID != 0 }
+        if case .readIndexReply = self { return true }
+        return false
     }
 }

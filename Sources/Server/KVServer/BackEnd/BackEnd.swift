@@ -347,7 +347,7 @@ package final class BackEnd {
         longReads.resume()
         repeat {
             blocked.wakeClients()
-            while let client = clients.nextScheduled() {
+            while let client = writes.scripts.takeNext() ?? clients.nextScheduled() {
                 client.continueDownloads()
                 reads.retryHeldReads(of: client)
                 blocked.resume(client)
@@ -380,7 +380,7 @@ package final class BackEnd {
     /// True if the next iteration must follow without sleeping.
     var hasWork: Bool {
         clients.hasWork || blocked.hasClientsToWake || operations.waits.nextCheck == 0
-            || pubSub.hasHeldMessages || subscribers.nextCheck == 0
+            || pubSub.hasHeldMessages || subscribers.nextCheck == 0 || writes.scripts.hasNext
     }
 
     var nextDeadline: MonotonicTime? {

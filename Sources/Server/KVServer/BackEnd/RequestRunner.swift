@@ -98,6 +98,7 @@ final class RequestRunner {
 
     /// Starts the client's deferred requests, until one has to wait again.
     func resume(_ client: Client) {
+        assert(WorkProbe.note(visits: 1))
         unsafe client.resumeDeferred { unsafe start($0, $1, $2, of: client) }
     }
 

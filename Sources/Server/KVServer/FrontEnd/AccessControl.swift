@@ -50,7 +50,7 @@ enum AccessControl {
         guard let found = verify(name, arguments.bytes(at: arguments.count - 1), in: view) else {
             return refuseLogin(as: name, on: connection)
         }
-        connection.login.change(to: found.user, password: found.password)
+        connection.logIn(as: found.user, password: found.password)
         connection.login.since = connection.context.loginTime
         return connection.answerOK()
     }
@@ -78,12 +78,18 @@ enum AccessControl {
     }
 
     /// Applies changes of users and passwords to the open connections.
-    static func review(_ connections: ConnectionTable, from old: MemberView, to view: MemberView) {
+    static func review(
+        _ connections: ConnectionTable, from old: MemberView, in context: FrontEndContext
+    ) {
+        let view: MemberView = context.view
         let hasOtherUsers = view.users !== old.users
         // Clients that came earlier were admitted by what the member knew then.
         let beginsServing = view.isServing && !old.isServing
         guard hasOtherUsers || beginsServing || view.password != old.password else { return }
-        for connection in connections.all {
+        let slots: [UInt32]? =
+            beginsServing || view.password != old.password
+            ? nil : context.logins.slots(of: view.users.replacedUsers(of: old.users))
+        for connection in slots?.compactMap({ connections[slot: $0] }) ?? connections.all {
             if hasOtherUsers { updateUser(of: connection, in: view) }
             if beginsServing || connection.login.endsWithPassword {
                 recheckLogin(of: connection, in: view)
@@ -99,7 +105,7 @@ enum AccessControl {
         recheckRequests(of: connection, as: nil)
         if connection.login.password == nil, !connection.login.endsWithPassword {
             OperatorCommands.stopMonitoring(connection)
-            connection.login.change(to: nil)
+            connection.logIn(as: nil)
         } else {
             connection.beginClosing()
         }
@@ -112,14 +118,14 @@ enum AccessControl {
 
     private static func updateUser(of connection: Connection, in view: MemberView) {
         guard let user = connection.login.user else {
-            return connection.login.change(to: view.anonymousUser)
+            return connection.logIn(as: view.anonymousUser)
         }
         guard let changed = view.users.user(named: user.name), changed.origin == user.origin else {
             recheckRequests(of: connection, as: nil)
             return connection.beginClosing()
         }
         guard changed !== user else { return }
-        connection.login.change(to: changed, password: connection.login.password)
+        connection.logIn(as: changed, password: connection.login.password)
         if !changed.mayDoEverything { recheckRequests(of: connection, as: changed) }
         // The queued commands were checked against other rules.
         connection.transaction.abort()

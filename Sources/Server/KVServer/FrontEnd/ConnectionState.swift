@@ -87,7 +87,8 @@ struct Login {
 
     var isAuthenticated: Bool { user != nil }
 
-    mutating func change(to user: User?, password: PasswordHash? = nil) {
+    /// Use ``Connection/logIn(as:password:)``, which also updates the ``LoginIndex``.
+    mutating func change(to user: User?, password: PasswordHash?) {
         self.user = user
         self.password = password
         isRestricted = !(user?.mayDoEverything ?? false)

@@ -1,16 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import KVStateMachine
+
 /// Owns the open connections of one front end.
 final class ConnectionTable {
     private var slots: [Connection?] = []
     /// The ids that the next connections get.
     private var free: [ConnectionID] = []
+    /// The slots by client id. Only looked up.
+    private var slotOfClient: [UInt64: UInt32] = [:]
     private let counter: ConnectionCounter
 
     init(counter: ConnectionCounter) { self.counter = counter }
 
     /// The connections of clients.
-    var all: [Connection] { slots.compactMap { $0?.info.id == Self.internalID ? nil : $0 } }
+    var all: [Connection] {
+        assert(WorkProbe.note(visits: slots.count))
+        return slots.compactMap { $0?.info.id == Self.internalID ? nil : $0 }
+    }
+
+    /// The connections that a filter may match.
+    func candidates(for filter: ClientFilter) -> [Connection] {
+        guard let ids = filter.requiredIDs else { return all }
+        return ids.compactMap { UInt64(exactly: $0).flatMap { slotOfClient[$0] } }.sorted()
+            .compactMap { slots[Int($0)] }
+    }
 
     private static var internalID: UInt64 { .max }
 
@@ -33,6 +47,7 @@ final class ConnectionTable {
         let info = ClientInfo(id: clientID, address: address, connectedAt: context.now)
         let connection = Connection(id, info, context)
         slots[Int(id.index)] = connection
+        slotOfClient[clientID] = id.index
         context.counters.connections.add(1)
         context.outbox.send(
             .notice(slot: id.index, .connected(generation: id.generation, clientID: clientID)),
@@ -60,6 +75,8 @@ final class ConnectionTable {
         connection.releaseAll()
         connection.notify(.disconnected)
         slots[Int(id.index)] = nil
+        slotOfClient[connection.info.id] = nil
+        connection.context.logins.move(id.index, from: connection.login.user, to: nil)
         free.append(ConnectionID(index: id.index, generation: id.generation &+ 1))
         counter.remove()
         let counters: FrontEndCounters = connection.context.counters

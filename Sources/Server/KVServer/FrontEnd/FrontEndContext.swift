@@ -16,6 +16,7 @@ final class FrontEndContext {
     /// nil if the cluster cannot become sharded.
     var links: GroupLinks?
     var flushQueue = FlushQueue()
+    var logins: LoginIndex = LoginIndex()
     /// The connections whose redirected invalidations wait for a reply.
     var redirecting: [ConnectionID] = []
     var heldInvalidations: HeldInvalidations = HeldInvalidations()

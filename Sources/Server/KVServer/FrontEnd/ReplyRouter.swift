@@ -267,7 +267,7 @@ struct ReplyRouter {
             if view.observation.hasMonitors, !old.observation.hasMonitors {
                 for connection in connections.all { connection.calls.needsObserver = true }
             }
-            AccessControl.review(connections, from: old, to: view)
+            AccessControl.review(connections, from: old, in: context)
             if let table = view.routing {
                 context.links?.viewChanged(from: old, to: table)
                 // Their databases, transactions and subscriptions belong to an unsharded cluster.
@@ -288,7 +288,8 @@ struct ReplyRouter {
         case .primaryMoved:
             for connection in connections.all { Redirection.primaryMoved(connection) }
         case .survey(let number, let survey):
-            ClientAdminCommands.run(survey, on: connections.all) { [unowned context] in
+            ClientAdminCommands.run(survey, on: connections.candidates(for: survey.filter)) {
+                [unowned context] in
                 context.outbox.send(.surveyed(number: number, $0))
             }
         }

@@ -48,7 +48,7 @@ enum ReplicationRole {
     /// The fields of `INFO replication`. kvd has no `PSYNC`, so it has no backlog and no attempts to synchronize.
     /// - Parameter leaderless: The periods in which the member has known no leader.
     func infoLines(cluster: ClusterID?, leaderless: Trends.Periods, at now: UInt64)
-        -> InfoLines.Fields
+        -> InfoLines
     {
         var lines: InfoLines = InfoLines()
         switch self {
@@ -91,6 +91,6 @@ enum ReplicationRole {
         lines.addZeros(
             "repl_backlog_active", "repl_backlog_size", "repl_backlog_first_byte_offset",
             "repl_backlog_histlen")
-        return lines.fields
+        return lines
     }
 }

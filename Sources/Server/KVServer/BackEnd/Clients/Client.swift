@@ -23,7 +23,9 @@ final class Client {
     /// The large replies that are being sent to another node.
     @safe @exclusivity(unchecked) var downloads: [ReplyDownload] = []
     /// The bytes of lent values that the front end has not returned, and of the ``downloads``.
-    var lentBytes = 0
+    var lentBytes: Int = 0 { didSet { if isOpen { outbox.unsentBytes += lentBytes - oldValue } } }
+    /// True while it is in the queue of the ``ScriptLimit``.
+    var awaitsScriptTurn: Bool = false
     /// See ``Notice/inputEnded``.
     var hasEndedInput: Bool = false
     private(set) var deferred = DeferredRequests()
@@ -99,10 +101,11 @@ final class Client {
     /// Lets the front end allocate the given number of bytes for a long command.
     func grantInput(_ bytes: Int) {
         grantsInTransit.add(bytes, to: outbox.sequence)
-        outbox.send(.event(connection, .memoryGranted), byteCount: bytes)
+        outbox.grant(bytes, to: connection)
     }
 
     func learn(_ backlog: Backlog) {
+        outbox.unsentBytes += backlog.unsentBytes - self.backlog.unsentBytes
         self.backlog = backlog
         schedule()
     }
@@ -197,6 +200,7 @@ final class Client {
     /// The connection has ended. Its deferred requests are dropped.
     func close() {
         isOpen = false
+        outbox.unsentBytes -= backlog.unsentBytes + lentBytes
         deferred = DeferredRequests()
         (upload, downloads) = (nil, [])
         reads.held = []

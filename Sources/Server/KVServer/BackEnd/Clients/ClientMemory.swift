@@ -58,7 +58,7 @@ final class ClientMemory {
     var nextCheck: UInt64 { isShort ? member.now + 250 : .max }
 
     /// The bytes that wait for any client to read them.
-    var unreadBytes: Int { clients.all.reduce(0) { $0 + $1.outputBytes } }
+    var unreadBytes: Int { clients.outboxes.reduce(0) { $0 + $1.outputBytes } }
 
     func beginIteration() {
         createdBytes = 0

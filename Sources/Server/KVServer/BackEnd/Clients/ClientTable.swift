@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import KVStateMachine
 internal import Raft
 
 /// Owns the back end's ``Client`` for every connection, and a ``ReplyOutbox`` for every front end.
@@ -9,6 +10,8 @@ final class ClientTable {
     let frontEndCount: Int
     /// By front end and slot.
     private var slots: [[Client?]]
+    /// The clients of this node's front ends. Only looked up.
+    private var byID: [UInt64: Client] = [:]
     private let scheduler = ClientScheduler()
     private var closedLinks: [Int] = []
     /// The ids of a link's clients come from another counter, and may be in use.
@@ -20,7 +23,14 @@ final class ClientTable {
         slots = Array(repeating: [], count: frontEnds)
     }
 
-    var all: [Client] { slots.flatMap { $0.compactMap { $0 } } }
+    /// - Complexity: O(n), so no command may use it.
+    var all: [Client] {
+        assert(WorkProbe.note(visits: slots.reduce(0) { $0 + $1.count }))
+        return slots.flatMap { $0.compactMap { $0 } }
+    }
+
+    /// The client whose `CLIENT ID` this is.
+    subscript(id id: UInt64) -> Client? { byID[id] }
 
     subscript(frontEnd: Int, slot: UInt32) -> Client {
         @inline(__always) get {
@@ -49,6 +59,7 @@ final class ClientTable {
         slots[frontEnd][slot] = Client(
             connection, id: frontEnd < frontEndCount ? clientID : lastLinkedClient,
             outboxes[frontEnd], scheduler)
+        if frontEnd < frontEndCount { byID[clientID] = slots[frontEnd][slot] }
     }
 
     /// Adds a front end at the other end of a link, and returns its index.
@@ -72,6 +83,7 @@ final class ClientTable {
 
     func remove(_ client: Client) {
         client.close()
+        byID[client.id] = nil
         slots[client.outbox.frontEnd][Int(client.connection.index)] = nil
     }
 

@@ -15,10 +15,15 @@ final class ReplyOutbox {
     /// What the front end last reported.
     private(set) var usage = FrontEndUsage()
 
+    /// The bytes that the front end has reported as unsent, and those that it has borrowed, for all open clients.
+    @safe @exclusivity(unchecked) var unsentBytes: Int = 0
+
     private var batch: ReplyBatch
     private var spare: ReplyBatch?
     private var sentLoad = MemberLoad()
     private var inTransit = UnacknowledgedBytes()
+    /// The part of `inTransit` that is memory for input.
+    private var grantsInTransit: UnacknowledgedBytes = UnacknowledgedBytes()
     /// The sum of ``Client/heldBytes``.
     private var chargedBytes = 0
     /// The clients to resume when a batch is acknowledged.
@@ -34,6 +39,11 @@ final class ReplyOutbox {
 
     /// The memory for this front end's clients: in the front end, in the queue to it, and in the back end.
     var heldBytes: Int { usage.heldBytes + inTransit.count(in: sequence) + chargedBytes }
+
+    /// The sum of ``Client/outputBytes``.
+    var outputBytes: Int {
+        unsentBytes + max(0, inTransit.count(in: sequence) - grantsInTransit.count(in: sequence))
+    }
 
     /// True if a batch has to be sent.
     var hasWork: Bool { !batch.entries.isEmpty || sequence.isUrgent }
@@ -63,6 +73,12 @@ final class ReplyOutbox {
     func add(_ entry: ReplyBatch.Entry, byteCount: Int) {
         batch.entries.append(entry)
         if byteCount > 0 { inTransit.add(byteCount, to: sequence) }
+    }
+
+    /// Lets the front end allocate memory for a connection's long command.
+    func grant(_ bytes: Int, to connection: ConnectionID) {
+        grantsInTransit.add(bytes, to: sequence)
+        send(.event(connection, .memoryGranted), byteCount: bytes)
     }
 
     /// Makes the front end wake the back end when the bytes in the queue have left it.

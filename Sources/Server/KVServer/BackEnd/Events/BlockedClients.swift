@@ -24,6 +24,8 @@ final class BlockedClients {
     private(set) var queues = KeyQueues()
     /// The commands in the stage `waiting`, by deadline.
     private var timeouts: [BlockedCommand] = []
+    /// The commands whose slots may have changed before they began to wait.
+    private var unverified: [BlockedCommand] = []
     private var nextNumber: UInt64 = 0
     /// True if the group's slots have changed since the waiting commands were checked.
     var haveSlotsChanged = false
@@ -180,12 +182,16 @@ final class BlockedClients {
         guard !commands.isEmpty else { return }
         // One script may replace databases thousands of times.
         var isReplaced = false
-        Change.visitCollections(in: changes, withStrings: queues.awaitsGroups) { database, bytes in
+        queues.beginRound()
+        Change.visitCollections(in: changes, withStrings: queues.awaitsGroups, withGroups: false) {
+            database, bytes in
             guard let bytes else { return isReplaced = true }
             queues.check(DatabaseKey(bytes, in: database), in: store)
         }
         if isReplaced { checkAllKeys(of: store) }
     }
+
+    func checkGroups(of store: borrowing KVStore) { queues.checkChangedGroups(of: store) }
 
     /// Looks up all keys that clients wait for, because any of them may have changed.
     func checkAllKeys(of store: borrowing KVStore) {
@@ -196,7 +202,7 @@ final class BlockedClients {
 
     /// Wakes as many clients as there are elements, and ends the waits that have timed out.
     func wakeClients() {
-        if haveSlotsChanged || isLeaving { redirectWaiting() }
+        if haveSlotsChanged || isLeaving || !unverified.isEmpty { redirectWaiting() }
         queues.advance(toClusterTime: member.clusterTime)
         while queues.hasChanges {
             for queue in queues.takeChanged() { wake(queue) }
@@ -218,9 +224,11 @@ final class BlockedClients {
 
     @inline(never)
     private func redirectWaiting() {
-        haveSlotsChanged = false
+        let suspects: [BlockedCommand] = haveSlotsChanged || isLeaving ? timeouts : unverified
+        (haveSlotsChanged, unverified) = (false, [])
         member.node.withStore { store in
-            for blocked in timeouts {
+            for blocked in suspects
+            where blocked.stage == .waiting && commands[blocked.ticket.client.id] === blocked {
                 // A redirection costs the command its position. The users are checked when the command wakes.
                 var route: SlotRoute = blocked.ticket.route
                 route.definitions = .none
@@ -244,8 +252,9 @@ final class BlockedClients {
         blocked.ticket.redirect(blocked.isRead ? blocked.bytes : [])
     }
 
-    private func wake(_ queue: KeyQueues.KeyQueue) {
+    private func wake(_ queue: BlockedQueue) {
         var left = queue.count
+        guard left > 0 else { return }
         var earlier: BlockedCommand?
         // Serving many clients one after the other would take too long.
         let keepsOrder: Bool = min(left, queue.commands.count) <= 8
@@ -313,7 +322,7 @@ final class BlockedClients {
             guard let self, commands[blocked.ticket.client.id] === blocked else { return }
             wait(blocked)
             // Both changes reach only the commands that are already waiting.
-            if blocked.ticket.route.isRouted { haveSlotsChanged = true }
+            if blocked.ticket.route.isRouted { unverified.append(blocked) }
             if member.isStandby { refuseWaiting() }
         }
         if !isProposed { wait(blocked) }

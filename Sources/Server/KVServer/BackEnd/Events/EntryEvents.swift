@@ -32,6 +32,7 @@ struct EntryEvents {
             service?.relayKeyEvents(all.bytes, at: position)
             position.batch += 1
         }
+        if store.news.recordsGroups { blocked.checkGroups(of: store) }
         tracking.finishEntry(at: index, store.news)
         // Fewer keys are waited for than have changed.
         if isInParts { blocked.checkAllKeys(of: store) }

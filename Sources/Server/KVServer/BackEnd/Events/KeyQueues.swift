@@ -17,67 +17,89 @@ extension BlockingRequest {
     }
 }
 
+/// The commands that wait for one ``AwaitedKey``, and its contents as of the last applied entry.
+final class BlockedQueue {
+    fileprivate let key: AwaitedKey
+    /// Its position in the order in which the queues were created.
+    fileprivate let number: UInt64
+    fileprivate(set) var type: DataType?
+    fileprivate(set) var count: Int = 0
+    /// In order of arrival.
+    fileprivate(set) var commands: [BlockedCommand] = []
+    fileprivate var isChanged: Bool = false
+    /// Its index in ``QueuesOfKey/all``.
+    fileprivate var index: Int = 0
+    /// For `XREADGROUP … CLAIM`: the cluster time at which one more pending entry has been idle for long enough.
+    fileprivate var claimTime: Int64?
+
+    fileprivate init(_ key: AwaitedKey, number: UInt64) { (self.key, self.number) = (key, number) }
+
+    fileprivate func position(of command: BlockedCommand) -> Int {
+        commands.partitionPoint { $0.number < command.number }
+    }
+}
+
+/// The queues of one key. A stream has one for each consumer group, and for each id after which clients read.
+private final class QueuesOfKey {
+    private(set) var all: [BlockedQueue] = []
+    /// By the name of their consumer group. Only looked up.
+    private(set) var ofGroup: [[UInt8]: [BlockedQueue]] = [:]
+    /// The latest round in which all of them were checked.
+    var checkedRound: UInt64?
+
+    func add(_ queue: BlockedQueue) {
+        queue.index = all.count
+        all.append(queue)
+        guard case .delivery(let group, _) = queue.key.subject else { return }
+        ofGroup[group, default: []].append(queue)
+    }
+
+    func remove(_ queue: BlockedQueue) {
+        all.last?.index = queue.index
+        all.swapAt(queue.index, all.count - 1)
+        all.removeLast()
+        guard case .delivery(let group, _) = queue.key.subject else { return }
+        ofGroup[group]?.removeAll { $0 === queue }
+        if ofGroup[group]?.isEmpty == true { ofGroup[group] = nil }
+    }
+}
+
 /// Owns a first-come, first-served queue of blocked commands for each key, and what each key has to offer.
 struct KeyQueues {
-    /// The commands that wait for one key, and its contents as of the last applied entry.
-    struct KeyQueue {
-        fileprivate(set) var type: DataType?
-        fileprivate(set) var count = 0
-        /// In order of arrival.
-        fileprivate(set) var commands: [BlockedCommand] = []
-        fileprivate var isChanged = false
-    }
+    private var queues: [AwaitedKey: BlockedQueue] = [:]
+    private var ofKey: [DatabaseKey: QueuesOfKey] = [:]
+    /// The number of keys that a consumer group waits for.
+    private var streamCount: Int = 0
+    private var changed: [BlockedQueue] = []
+    /// The queues that have a claim time, the earliest last.
+    private var claiming: [BlockedQueue] = []
+    private var nextNumber: UInt64 = 0
+    private var round: UInt64 = 0
 
-    private var queues: [AwaitedKey: KeyQueue] = [:]
-    private var subjects: [DatabaseKey: [BlockingRequest.Subject]] = [:]
-    /// The number of queues for consumer groups.
-    private var groupQueues = 0
-    private var changed: [AwaitedKey] = []
-
-    /// For queues of `XREADGROUP … CLAIM`: the cluster time at which one more pending entry has been idle for long enough.
-    private var claimTimes: [AwaitedKey: Int64] = [:]
-    /// No element of ``claimTimes`` is earlier.
-    private(set) var nextClaimTime: Int64?
+    var nextClaimTime: Int64? { claiming.last?.claimTime }
 
     /// The number of keys that clients wait for, and of those that a consumer group waits for.
-    var keyCounts: (all: Int, ofGroups: Int) {
-        guard awaitsGroups else { return (subjects.count, 0) }
-        // unordered: they are only counted
-        let ofGroups: Int = subjects.values.count {
-            $0.contains { if case .delivery = $0 { true } else { false } }
-        }
-        return (subjects.count, ofGroups)
-    }
+    var keyCounts: (all: Int, ofGroups: Int) { (ofKey.count, streamCount) }
 
     /// True if a client has to learn when a key becomes a string.
-    var awaitsGroups: Bool { groupQueues > 0 }
+    var awaitsGroups: Bool { streamCount > 0 }
 
     /// True if a command may have become able to run.
     var hasChanges: Bool { !changed.isEmpty }
 
     mutating func add(_ command: BlockedCommand) {
         for key in command.keys {
-            if queues[key] == nil {
-                subjects[key.key, default: []].append(key.subject)
-                if case .delivery = key.subject { groupQueues += 1 }
-            }
-            let index = position(of: command, in: key)
-            queues[key, default: KeyQueue()].commands.insert(command, at: index)
+            let queue: BlockedQueue = queues[key] ?? addQueue(for: key)
+            queue.commands.insert(command, at: queue.position(of: command))
         }
     }
 
     mutating func remove(_ command: BlockedCommand) {
         for key in command.keys {
-            let index = position(of: command, in: key)
-            queues[key]?.commands.remove(at: index)
-            guard queues[key]?.commands.isEmpty == true else { continue }
-            queues[key] = nil
-            if !claimTimes.isEmpty { claimTimes[key] = nil }
-            if case .delivery = key.subject { groupQueues -= 1 }
-            subjects[key.key]?.removeAll { $0 == key.subject }
-            if subjects[key.key]?.isEmpty == true { subjects[key.key] = nil }
+            guard let queue = queues[key] else { continue }
+            queue.commands.remove(at: queue.position(of: command))
+            if queue.commands.isEmpty { remove(queue) } else { markChanged(queue) }
         }
-        markChanged(command)
     }
 
     /// Replaces each `$` of an `XREAD` by the id of the stream's last entry.
@@ -94,51 +116,53 @@ struct KeyQueues {
 
     /// Looks up what a key has.
     mutating func check(_ key: AwaitedKey, in store: borrowing KVStore) {
-        guard queues[key] != nil else { return }
-        let found = key.subject.find(under: key.key.name, in: key.key.database, of: store)
-        queues[key]?.type = found.type
-        queues[key]?.count = found.count
-        if case .delivery(_, _?) = key.subject, found.count < .max {
-            let idle = key.subject.claimableEntries(
-                under: key.key.name, in: key.key.database, of: store)
-            queues[key]?.count += idle.count
-            claimTimes[key] = idle.nextTime
-            if let time = idle.nextTime { nextClaimTime = min(time, nextClaimTime ?? time) }
+        if let queue = queues[key] { check(queue, in: store) }
+    }
+
+    /// Call it when the store has changed. Within one round, each key is looked up once, however often it has changed.
+    mutating func beginRound() { round += 1 }
+
+    /// Looks up a key for all commands that wait for it.
+    mutating func check(_ key: DatabaseKey, in store: borrowing KVStore) {
+        guard let own = ofKey[key], exchange(&own.checkedRound, with: round) != round else {
+            return
         }
-        markChanged(key)
+        for queue in own.all { check(queue, in: store) }
+    }
+
+    /// Looks up the consumer groups that an entry has used.
+    mutating func checkChangedGroups(of store: borrowing KVStore) {
+        beginRound()
+        for group in exchange(&store.news.changedGroups, with: []) {
+            guard let name = group.name else {
+                check(group.stream, in: store)
+                continue
+            }
+            for queue in ofKey[group.stream]?.ofGroup[name] ?? [] { check(queue, in: store) }
+        }
+        store.news.recordsGroups = awaitsGroups
     }
 
     /// Counts the pending entries that have become idle enough through the passing of time alone.
     mutating func advance(toClusterTime now: Int64) {
-        guard let next = nextClaimTime, next <= now else { return }
-        let due = claimTimes.filter { $0.value <= now }.map(\.key)  // unordered: sorted
-        for key in due.sorted(by: isBefore) {
-            claimTimes[key] = nil
-            if let count = queues[key]?.count, count < .max { queues[key]?.count = count + 1 }
-            markChanged(key)
-        }
-        nextClaimTime = claimTimes.values.min()  // unordered: a minimum
-    }
-
-    /// Looks up a key for all commands that wait for it.
-    mutating func check(_ key: DatabaseKey, in store: borrowing KVStore) {
-        for subject in subjects[key] ?? [] {
-            check(AwaitedKey(key: key, subject: subject), in: store)
+        while let queue = claiming.last, let time = queue.claimTime, time <= now {
+            setClaimTime(nil, of: queue)
+            if queue.count < .max { queue.count += 1 }
+            markChanged(queue)
         }
     }
 
     /// Has the queues of a command's keys examined again: those behind it may be able to run.
     mutating func markChanged(_ command: BlockedCommand) {
-        for key in command.keys { markChanged(key) }
+        for key in command.keys {
+            if let queue = queues[key] { markChanged(queue) }
+        }
     }
 
     /// Returns the queues that have changed since the last call.
-    mutating func takeChanged() -> [KeyQueue] {
-        defer { changed.removeAll(keepingCapacity: true) }
-        return changed.compactMap { key in
-            queues[key]?.isChanged = false
-            return queues[key]
-        }
+    mutating func takeChanged() -> [BlockedQueue] {
+        for queue in changed { queue.isChanged = false }
+        return exchange(&changed, with: [])
     }
 
     /// True if a command need not wait: a key has enough for it and all before it, or has the wrong type.
@@ -150,20 +174,52 @@ struct KeyQueues {
         }
     }
 
-    /// Orders queues by their longest-waiting commands, and the queues of one command by key.
-    private func isBefore(_ one: AwaitedKey, _ other: AwaitedKey) -> Bool {
-        let numbers: [UInt64] = [one, other].map { queues[$0]?.commands.first?.number ?? 0 }
-        guard numbers[0] == numbers[1] else { return numbers[0] < numbers[1] }
-        return one.key.name.lexicographicallyPrecedes(other.key.name)
+    private mutating func addQueue(for key: AwaitedKey) -> BlockedQueue {
+        let queue: BlockedQueue = BlockedQueue(key, number: nextNumber)
+        let own: QueuesOfKey = ofKey[key.key] ?? QueuesOfKey()
+        nextNumber += 1
+        (queues[key], ofKey[key.key]) = (queue, own)
+        streamCount -= own.ofGroup.count.signum()
+        own.add(queue)
+        streamCount += own.ofGroup.count.signum()
+        return queue
     }
 
-    private func position(of command: BlockedCommand, in key: AwaitedKey) -> Int {
-        queues[key]?.commands.partitionPoint { $0.number < command.number } ?? 0
+    private mutating func remove(_ queue: BlockedQueue) {
+        setClaimTime(nil, of: queue)
+        queues[queue.key] = nil
+        guard let own = ofKey[queue.key.key] else { return }
+        streamCount -= own.ofGroup.count.signum()
+        own.remove(queue)
+        streamCount += own.ofGroup.count.signum()
+        if own.all.isEmpty { ofKey[queue.key.key] = nil }
     }
 
-    private mutating func markChanged(_ key: AwaitedKey) {
-        guard queues[key]?.isChanged == false else { return }
-        queues[key]?.isChanged = true
-        changed.append(key)
+    private mutating func check(_ queue: BlockedQueue, in store: borrowing KVStore) {
+        let (key, subject): (DatabaseKey, BlockingRequest.Subject) = (
+            queue.key.key, queue.key.subject
+        )
+        assert(WorkProbe.note(visits: 1))
+        (queue.type, queue.count) = subject.find(under: key.name, in: key.database, of: store)
+        if case .delivery(_, _?) = subject, queue.count < .max {
+            let idle = subject.claimableEntries(under: key.name, in: key.database, of: store)
+            queue.count += idle.count
+            setClaimTime(idle.nextTime, of: queue)
+        }
+        markChanged(queue)
+    }
+
+    private mutating func setClaimTime(_ time: Int64?, of queue: BlockedQueue) {
+        func index(at time: Int64, in claiming: [BlockedQueue]) -> Int {
+            claiming.partitionPoint { ($0.claimTime ?? 0, $0.number) > (time, queue.number) }
+        }
+        guard time != queue.claimTime else { return }
+        if let old = queue.claimTime { claiming.remove(at: index(at: old, in: claiming)) }
+        queue.claimTime = time
+        if let time { claiming.insert(queue, at: index(at: time, in: claiming)) }
+    }
+
+    private mutating func markChanged(_ queue: BlockedQueue) {
+        if !exchange(&queue.isChanged, with: true) { changed.append(queue) }
     }
 }

@@ -14,9 +14,14 @@ final class Watchers {
     private var history: ChangeHistory
     /// Sorted by client id.
     private var watchers: [Watcher] = []
+    private var prefixes: PrefixIndex = PrefixIndex()
+    /// Those that may have something to be sent. The others are idle until one of their keys changes.
+    private var active: [Watcher] = []
+    /// The position up to which the idle ones have nothing to be sent.
+    private var idlePosition: ChangePosition = ChangePosition(index: .zero)
     private var hasNewChanges = false
     /// See ``GroupSlots/lastRelease``.
-    var lastRelease: UInt64 = 0 { didSet { hasNewChanges = true } }
+    var lastRelease: UInt64 = 0 { didSet { if lastRelease != oldValue { activateAll() } } }
 
     /// Owns one `KV.WATCH` client's key filter, position in the history and initial sync progress.
     private final class Watcher {
@@ -27,6 +32,8 @@ final class Watchers {
         var position: ChangePosition
         /// True if there are unsent changes after that.
         var isBehind = false
+        /// True while it is in ``Watchers/active``.
+        var isActive: Bool = false
         /// The next key of the initial sync; nil if that is complete.
         var sync: KeyCursor?
         /// True if slots have arrived since the initial sync began. The client may have their keys from another group.
@@ -66,36 +73,77 @@ final class Watchers {
     }
 
     func remove(_ client: Client) {
-        if let index = index(of: client) { watchers.remove(at: index) }
+        guard let index = index(of: client) else { return }
+        let watcher: Watcher = watchers.remove(at: index)
+        prefixes.remove(watcher.prefix, client: client.id)
+        if watcher.isActive { active.removeAll { $0 === watcher } }
     }
 
     @inline(__always)
     func record(_ changes: News.Changes, at index: LogIndex) {
         history.append(changes, of: index)
         hasNewChanges = true
+        if active.count < watchers.count { activateWatchers(of: changes) }
+    }
+
+    @inline(never)
+    private func activateWatchers(of changes: News.Changes) {
+        var changedPrefixes: Set<[UInt8]> = []
+        Change.visit(changes.bytes) { change in
+            guard active.count < watchers.count else { return }
+            guard change.kind.isOfKey else { return activateAll() }
+            for prefix in prefixes.prefixes(of: change.key)
+            where !prefixes.clients(of: prefix).isEmpty && changedPrefixes.insert(prefix).inserted {
+                for id in prefixes.clients(of: prefix) {
+                    activate(watchers[position(ofClient: id)])
+                }
+            }
+        }
+    }
+
+    private func activateAll() {
+        for watcher in watchers { activate(watcher) }
+        hasNewChanges = true
+    }
+
+    private func activate(_ watcher: Watcher) {
+        guard !exchange(&watcher.isActive, with: true) else { return }
+        watcher.position = max(watcher.position, idlePosition)
+        active.append(watcher)
     }
 
     /// Forgets the history after the member has skipped entries.
     func restartHistory() {
         history.begin(after: member.appliedIndex)
-        hasNewChanges = true
+        activateAll()
     }
 
     /// Sends what has been recorded since the last call.
     func sendNewChanges() {
         guard hasNewChanges else { return }
         hasNewChanges = false
-        for watcher in watchers { advance(watcher) }
+        idlePosition = latest
+        guard !active.isEmpty else { return }
+        for watcher in active.sorted(by: { $0.client.id < $1.client.id }) { advance(watcher) }
+        active.removeAll { watcher in
+            watcher.isActive = watcher.isBehind || watcher.sync != nil
+            return !watcher.isActive
+        }
     }
 
     /// Sends more to a client that may have read its output.
     func resume(_ client: Client) {
-        if let index = index(of: client) { advance(watchers[index]) }
+        guard let index = index(of: client), watchers[index].isActive else { return }
+        advance(watchers[index])
     }
 
     private func index(of client: Client) -> Int? {
-        let index = watchers.partitionPoint { $0.client.id < client.id }
+        let index: Int = position(ofClient: client.id)
         return index < watchers.count && watchers[index].client === client ? index : nil
+    }
+
+    private func position(ofClient id: UInt64) -> Int {
+        watchers.partitionPoint { $0.client.id < id }
     }
 
     private var latest: ChangePosition { ChangePosition(index: member.appliedIndex) }
@@ -119,7 +167,10 @@ final class Watchers {
                 && position.index <= member.appliedIndex && history.reaches(back: position)
             if isKnown { watcher.position = position } else { beginSync(watcher) }
         }
-        watchers.insert(watcher, at: watchers.partitionPoint { $0.client.id < client.id })
+        watchers.insert(watcher, at: position(ofClient: client.id))
+        prefixes.add(watcher.prefix, client: client.id)
+        watcher.isActive = true
+        active.append(watcher)
         client.schedule()
     }
 
@@ -130,6 +181,7 @@ final class Watchers {
     }
 
     private func advance(_ watcher: Watcher) {
+        assert(WorkProbe.note(visits: 1))
         guard watcher.client.wantsEvents else { return }
         sendChanges(to: watcher)
         guard watcher.isBehind || watcher.sync != nil else { return }

@@ -38,6 +38,6 @@ struct ClusterInfo {
             "cluster_slot_migration_stats_active_trim_started",
             "cluster_slot_migration_stats_active_trim_completed",
             "cluster_slot_migration_stats_active_trim_cancelled")
-        return InfoLines.text(of: lines.fields)
+        return lines.text
     }
 }

@@ -47,50 +47,45 @@ struct InfoReport {
     func text(_ sections: InfoSections, of store: borrowing KVStore, for view: ClientView) -> String
     {
         member.indexes.review(store, at: member.now)
-        var parts: [String] = []
+        var report: InfoLines = InfoLines()
         for section in sections.all {
-            parts.append(
-                "# \(section.title)\r\n" + InfoLines.text(of: lines(of: section, store, view)))
+            report.addSection(section.title, lines(of: section, store, view))
         }
-        return parts.joined(separator: "\r\n")
+        return report.text
     }
 
-    private func lines(
-        of section: InfoSection, _ store: borrowing KVStore, _ view: ClientView
-    ) -> [(name: String, value: String)] {
+    private func lines(of section: InfoSection, _ store: borrowing KVStore, _ view: ClientView)
+        -> InfoLines
+    {
         switch section {
         case .server: ServerInfo(member: member).fields(for: view)
         case .clients: clientLines
         case .memory: memoryLines(store)
-        // Clients wait until `loading` is 0. A member serves only when its state is complete.
-        case .persistence:
-            [
-                ("loading", member.view.isServing || member.view.diversion != nil ? "0" : "1"),
-                ("async_loading", "0"),
-                ("aof_enabled", "1"),
-            ] + saves.infoLines
-        case .threads: stats.threadFields
+        case .persistence: saves.infoLines
+        case .threads: InfoLines(stats.threadFields)
         case .stats: stats.fields(store)
         case .replication:
             member.replicationRole(for: view).infoLines(
                 cluster: member.status?.cluster, leaderless: member.diagnostics.trends.leaderless,
                 at: member.now)
-        case .cpu: ServerInfo(member: member).cpuFields
-        case .modules: ModuleList(supports: member.view.supports).infoLines
-        case .search: [("search_number_of_indexes", String(store.indexCount))] + indexes.infoLines
-        case .commandstats: member.diagnostics.statistics.commandLines
-        case .errorstats: member.diagnostics.statistics.errorLines
-        case .latencystats: member.diagnostics.statistics.latencyLines
-        case .cluster: [("cluster_enabled", view.isClusterClient ? "1" : "0")]
-        case .keyspace: surveyedKeyspace ?? keyspaceLines(store, view)
+        case .cpu: InfoLines(ServerInfo(member: member).cpuFields)
+        case .modules: InfoLines(ModuleList(supports: member.view.supports).infoLines)
+        case .search:
+            InfoLines([("search_number_of_indexes", String(store.indexCount))] + indexes.infoLines)
+        case .commandstats: InfoLines(member.diagnostics.statistics.commandLines)
+        case .errorstats: InfoLines(member.diagnostics.statistics.errorLines)
+        case .latencystats: InfoLines(member.diagnostics.statistics.latencyLines)
+        case .cluster: InfoLines([("cluster_enabled", view.isClusterClient ? "1" : "0")])
+        case .keyspace: InfoLines(surveyedKeyspace ?? keyspaceLines(store, view))
         case .raft:
-            raftLines(clusterTime: store.clusterTime)
-                + (store.isSharded
-                    ? [
-                        ("raft_sharded", "1"),
-                        ("raft_groups_starting", String(member.groups?.startingGroups.count ?? 0)),
-                    ] : [])
+            InfoLines(
+                raftLines(clusterTime: store.clusterTime) + (store.isSharded ? shardLines : []))
         }
+    }
+
+    private var shardLines: InfoLines.Fields {
+        let starting: Int = member.groups?.startingGroups.count ?? 0
+        return [("raft_sharded", "1"), ("raft_groups_starting", String(starting))]
     }
 
     private var indexes: IndexStatus {
@@ -99,7 +94,7 @@ struct InfoReport {
 
     private var stats: StatsInfo { StatsInfo(member: member, pubSub: pubSub) }
 
-    private var clientLines: InfoLines.Fields {
+    private var clientLines: InfoLines {
         let frontEnds: [FrontEndCounters] = member.frontEnds
         let largest: (input: Int, output: Int) = member.diagnostics.trends.largestBuffers(
             of: frontEnds)
@@ -120,10 +115,10 @@ struct InfoReport {
         lines.add("total_blocking_keys", waits.reduce(0) { $0 + $1.keys })
         lines.add("total_blocking_keys_on_nokey", waits.reduce(0) { $0 + $1.keysOfGroups })
         lines.add("paused_actions", member.view.pause?.rawValue ?? "none")
-        return lines.fields
+        return lines
     }
 
-    private func memoryLines(_ store: borrowing KVStore) -> InfoLines.Fields {
+    private func memoryLines(_ store: borrowing KVStore) -> InfoLines {
         let report: MemoryReport = MemoryReport(member, store, memory, dataLimit)
         var lines: InfoLines = report.infoLines
         lines.add("maxmemory_member", dataLimit.own ?? 0)
@@ -135,7 +130,8 @@ struct InfoReport {
         lines.add("mem_tracking_table", member.tracking.tableBytes)
         lines.add("gateway_in_flight_bytes", inFlight.bytes)
         lines.add("gateway_collected_bytes", memory.collectedBytes)
-        return lines.fields + residentLines(keyBytes: report.store.keyBytes)
+        lines.add(residentLines(keyBytes: report.store.keyBytes))
+        return lines
     }
 
     private func residentLines(keyBytes: Int) -> [(name: String, value: String)] {

@@ -10,10 +10,13 @@ enum InfoSection: String, CaseIterable {
     /// False for the sections that have a line for each command or thread.
     fileprivate var isDefault: Bool { ![.commandstats, .latencystats, .threads].contains(self) }
 
-    var title: String {
-        let name = rawValue
-        return self == .cpu ? "CPU" : name.prefix(1).uppercased() + name.dropFirst()
-    }
+    var title: String { Self.titles[self] ?? rawValue }
+
+    private static let titles: [InfoSection: String] = Dictionary(
+        uniqueKeysWithValues: allCases.map {
+            let name: String = $0.rawValue
+            return ($0, $0 == .cpu ? "CPU" : name.prefix(1).uppercased() + name.dropFirst())
+        })
 }
 
 /// The sections of `INFO` that a client asks for.

@@ -33,7 +33,8 @@ struct MemoryReport {
         member.diagnostics.trends.note(usedMemory: used, atSecond: member.clientTime / 1000)
         peak = member.diagnostics.trends.peak
         resident = process.residentBytes?() ?? node.data.allocatedBytes
-        peakResident = max(resident, process.services.usage?().peakResidentBytes ?? 0)
+        peakResident = member.diagnostics.trends.peakResident(
+            current: resident, at: member.now, process.services.peakResidentBytes)
         (clients, lent) = (memory.heldBytes, (memory.loans.lentBytes, memory.loans.orphanedBytes))
         scripts = (store.scriptFigures.bytes, store.libraryFigures.bytes)
         limit = dataLimit.reported

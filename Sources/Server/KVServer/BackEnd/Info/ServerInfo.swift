@@ -6,7 +6,7 @@ internal import Raft
 struct ServerInfo {
     let member: MemberState
 
-    func fields(for view: ClientView) -> InfoLines.Fields {
+    func fields(for view: ClientView) -> InfoLines {
         let uptime: UInt64 = (member.now - member.startedAt) / 1000
         let process: ProcessDescription = member.options.process
         let frequency: UInt64 = 1000 / BackEnd.statusMilliseconds
@@ -42,7 +42,7 @@ struct ServerInfo {
         for (number, listener) in process.host.listeners.enumerated() {
             lines.add("listener\(number)", Self.oneLine(listener))
         }
-        return lines.fields
+        return lines
     }
 
     /// The main thread is the one that applies commands.

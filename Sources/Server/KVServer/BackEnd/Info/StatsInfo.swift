@@ -19,7 +19,7 @@ struct StatsInfo {
             iterationMicroseconds: iterations.nanoseconds / 1000)
     }
 
-    func fields(_ store: borrowing KVStore) -> InfoLines.Fields {
+    func fields(_ store: borrowing KVStore) -> InfoLines {
         var lines: InfoLines = InfoLines()
         let totals: Trends.Totals = totals
         addTraffic(totals, to: &lines)
@@ -36,7 +36,7 @@ struct StatsInfo {
         lines.add("gateway_write_rounds", member.statistics.writeRounds)
         lines.add("gateway_read_rounds", member.statistics.readRounds)
         lines.add("gateway_writes_in_doubt", member.statistics.writesInDoubt)
-        return lines.fields
+        return lines
     }
 
     /// As in Redis, thread 0 is the main thread. It serves clients only if there are no I/O threads.

@@ -48,12 +48,24 @@ struct Trends {
     private var previousBuffers: (input: Int, output: Int) = (0, 0)
     private var bufferPeriodEnd: UInt64 = 0
 
+    /// The highest resident memory in bytes, and when to ask the kernel for it again.
+    private var residentPeak: (bytes: Int, nextReading: UInt64) = (0, 0)
+
     private static var bufferPeriod: UInt64 { 4000 }
 
     init(at now: UInt64) { (overLimit, leaderless) = (Periods(at: now), Periods(at: now)) }
 
     mutating func note(usedMemory: Int, atSecond time: Int64) {
         if usedMemory > peak.bytes { peak = (usedMemory, time) }
+    }
+
+    /// - Parameter read: Asks the kernel. That is slow, so it is called at most once a second.
+    mutating func peakResident(current: Int, at now: UInt64, _ read: (() -> Int)?) -> Int {
+        if now >= residentPeak.nextReading {
+            residentPeak = (max(residentPeak.bytes, read?() ?? 0), now + 1000)
+        }
+        residentPeak.bytes = max(residentPeak.bytes, current)
+        return residentPeak.bytes
     }
 
     /// Keeps the totals at most once a second.

@@ -161,10 +161,10 @@ struct LatencyHistogram {
 func decimal(_ dividend: UInt64, over divisor: UInt64, places: Int) -> String {
     var rest: UInt64 = divisor == 0 ? 0 : dividend
     let divisor: UInt64 = max(1, divisor)
-    var text: String = "\(rest / divisor)."
+    var text: String = String(rest / divisor) + "."
     for _ in 0..<places {
         rest = rest % divisor &* 10
-        text += String(rest / divisor)
+        text.unicodeScalars.append(Unicode.Scalar(UInt8(ascii: "0") + UInt8(rest / divisor)))
     }
     return text
 }

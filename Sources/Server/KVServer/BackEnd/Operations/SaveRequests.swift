@@ -45,7 +45,7 @@ final class SaveRequests {
     var isWaiting: Bool { !requests.isEmpty }
 
     /// The fields of `INFO persistence`.
-    var infoLines: [(name: String, value: String)] {
+    var infoLines: InfoLines {
         let isSaving: Bool =
             isWaiting || nodeSaveCount > 0 || member.status?.isTakingSnapshot == true
         let outcome: String = failureCount > 0 ? "err" : "ok"
@@ -58,6 +58,9 @@ final class SaveRequests {
             $0 + $1.appliedIndex.rawValue - min($1.appliedIndex, $1.snapshotIndex).rawValue
         }
         var lines: InfoLines = InfoLines()
+        // Clients wait until `loading` is 0. A member serves only when its state is complete.
+        lines.add("loading", flag: !member.view.isServing && member.view.diversion == nil)
+        lines.add([("async_loading", "0"), ("aof_enabled", "1")])
         lines.add("rdb_changes_since_last_save", unsaved)
         lines.add("rdb_bgsave_in_progress", flag: isSaving)
         lines.add("rdb_last_save_time", lastSave)
@@ -84,7 +87,7 @@ final class SaveRequests {
             "current_save_keys_processed", "current_save_keys_total", "rdb_last_cow_size",
             "aof_last_cow_size", "module_fork_in_progress", "module_fork_last_cow_size",
             "aof_buffer_length", "aof_delayed_fsync", "rdb_last_load_keys_expired")
-        return lines.fields
+        return lines
     }
 
     /// Has a snapshot taken of everything that the member has applied, or waits for one that covers an earlier index.

@@ -48,7 +48,7 @@ final class KeyTracking {
     /// Turns tracking on for a client, or changes its settings.
     func start(_ settings: TrackingSettings, _ ticket: Ticket) {
         let client = ticket.client
-        let target = settings.redirect.flatMap { id in clients.all.first { $0.id == id } }
+        let target = settings.redirect.flatMap { clients[id: $0] }
         guard settings.redirect == nil || target != nil else {
             return ticket.refuse("ERR The client ID you want redirect to does not exist")
         }

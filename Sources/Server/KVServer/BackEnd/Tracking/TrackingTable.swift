@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import KVStateMachine
 internal import Raft
 
 /// Owns the keys that tracking clients may have cached, with the ids of those clients.
@@ -84,7 +85,7 @@ struct TrackingTable {
     }
 }
 
-/// Owns the prefixes of the clients that track in broadcasting mode.
+/// Owns the key prefixes of clients: of those that track in broadcasting mode, or of watchers.
 struct PrefixIndex {
     private var clientsOfPrefix: [[UInt8]: [UInt64]] = [:]
     /// The length of every distinct prefix with the number of such prefixes, by length.
@@ -105,11 +106,14 @@ struct PrefixIndex {
     }
 
     /// The ids of the clients that have a prefix of the key.
-    func clients(matching key: [UInt8]) -> [UInt64] {
-        lengths.prefix { $0.length <= key.count }.flatMap {
-            clientsOfPrefix[Array(key[..<$0.length])] ?? []
-        }
+    func clients(matching key: [UInt8]) -> [UInt64] { prefixes(of: key).flatMap(clients(of:)) }
+
+    /// The prefixes of a key that a client may have.
+    func prefixes(of key: [UInt8]) -> [[UInt8]] {
+        lengths.prefix { $0.length <= key.count }.map { Array(key[..<$0.length]) }
     }
+
+    func clients(of prefix: [UInt8]) -> [UInt64] { clientsOfPrefix[prefix] ?? [] }
 
     private mutating func countLength(_ length: Int, by change: Int) {
         let index = lengths.partitionPoint { $0.length < length }

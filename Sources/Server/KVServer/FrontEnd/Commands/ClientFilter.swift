@@ -89,6 +89,12 @@ struct ClientFilter {
         }
     }
 
+    /// The only client ids that can match; nil if any can.
+    var requiredIDs: Set<Int64>? {
+        for case (_, false, .ids(let ids)) in conditions { return ids }
+        return nil
+    }
+
     func matches(_ connection: Connection, caller: UInt64) -> Bool {
         guard !skipsCaller || connection.info.id != caller else { return false }
         return conditions.allSatisfy { Self.passes($0.test, connection) != $0.isNegated }

@@ -61,7 +61,7 @@ enum ConnectionCommands {
             }
         }
         if let login {
-            connection.login.change(to: login.user, password: login.password)
+            connection.logIn(as: login.user, password: login.password)
             connection.login.since = connection.context.loginTime
         } else if !connection.login.isAuthenticated {
             return connection.refuse(ErrorText.helloWithoutPassword)
@@ -141,7 +141,7 @@ enum ConnectionCommands {
         (connection.info.isNoEvict, connection.info.isNoTouch) = (false, false)
         connection.stopTracking()
         connection.modes.replies = .on
-        connection.login.change(to: connection.context.view.anonymousUser)
+        connection.logIn(as: connection.context.view.anonymousUser)
         connection.login.since = connection.context.loginTime
         return connection.answer { $0.simpleString("RESET", to: &$1) }
     }

@@ -59,6 +59,7 @@ struct GroupKeyspace: Codable {
 
     var infoLines: [(name: String, value: String)] {
         (0..<KVStore.databaseCount).compactMap { number in
+            guard databases.contains(where: { $0.number == number }) else { return nil }
             func sum(_ field: (Database) -> Int) -> Int {
                 databases.filter { $0.number == number }.map(field).reduce(0, &+)
             }

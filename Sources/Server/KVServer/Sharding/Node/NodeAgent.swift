@@ -152,7 +152,9 @@ final class NodeAgent {
         mapIndex = index
         // A copy of another history may have other definitions with the same version.
         if !isNext || backEnd.view.definitions?.isCurrent(in: store) != true {
-            let definitions: Definitions = Definitions(of: store, at: index)
+            let definitions: Definitions = Definitions(
+                of: store, at: index,
+                after: isNext && !backEnd.member.isStandby ? backEnd.view.definitions : nil)
             switchboard.definitions.withLock { $0 = definitions }
             // The leaders of the groups look at the definitions when they get a table.
             if definitions.version != backEnd.view.definitions?.version { isOutdated = true }
