@@ -13,6 +13,7 @@ the unsharded cluster, database 1 and database 0. The figures are medians, for a
 # timed = true
 
 import argparse
+import itertools
 import statistics
 import subprocess
 from collections.abc import Callable
@@ -82,6 +83,16 @@ def piped_gets(database: Database) -> None:
     database.pipe(for_all_keys("GET") * 2)
 
 
+def short_pipelines(database: Database) -> None:
+    """One client sends 16 SETs at a time, and waits for their replies."""
+    numbers = itertools.count()
+
+    def step(connection: wire.Wire) -> object:
+        return pipeline(connection, [["SET", f"key:{next(numbers)}", VALUE] for _ in range(16)])
+
+    database.repeat([step])
+
+
 def multi_enqueues(database: Database) -> None:
     commands: list[list[object]] = [["SADD", "queues", "jobs"], ["LPUSH", "queue:jobs", VALUE]]
     database.repeat([lambda it: pipeline(it, [["MULTI"], *commands, ["EXEC"]])[-1]] * CLIENTS)
@@ -108,7 +119,7 @@ def measure(load: Callable[[Database], None], databases: list[Database]) -> list
 
 
 def body(options: argparse.Namespace) -> None:
-    loads = [piped_sets, piped_gets, multi_enqueues, brpop_queue]
+    loads = [piped_sets, piped_gets, short_pipelines, multi_enqueues, brpop_queue]
     ratios = []
     with Cluster(3) as unsharded, Sharded(3, 4) as sharded:
         unsharded.start()

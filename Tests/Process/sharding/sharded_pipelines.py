@@ -11,6 +11,7 @@
 import argparse
 import hashlib
 import socket
+import statistics
 import struct
 from collections.abc import Callable
 from contextlib import ExitStack
@@ -80,6 +81,20 @@ def shared_entries(cluster: Sharded) -> None:
                 expect_equal(wrong[:3], [], f"wrong replies to {name}")
         say(f"log entries in database {database}: {counts}")
         expect(max(counts.values()) < 100, "a pipeline takes 100 log entries or more")
+
+
+def repeated_pipelines(cluster: Sharded) -> None:
+    """A client that keeps sending pipelines needs two log entries in each group for each one."""
+    keys, counts = key_per_group(cluster, "repeated"), []
+    with cluster.proxy() as proxy:
+        for number in range(1, 10):
+            before = log_entries(cluster)
+            replies = exchange(proxy, [f"INCR {key}" for key in keys] * 4)
+            counts.append(log_entries(cluster) - before)
+            expect_equal(replies[-1], 4 * number, "the last counter")
+        expect_equal(proxy.call("GET", keys[0]), b"36", "a single command after the pipelines")
+    # The first pipeline and background work can add entries.
+    expect_equal(statistics.median(counts), 2 * len(keys), f"the median of the entries {counts}")
 
 
 def new_scripts(cluster: Sharded) -> None:
@@ -241,7 +256,8 @@ def hanging_group(_: Sharded) -> None:
 
 def body(options: argparse.Namespace) -> None:
     checks = [own_errors, long_replies, order, stale_reads, closed_connection, shared_entries]
-    checks += [new_scripts, common_keys, own_slots, divided_by_move, key_order, hanging_group]
+    checks += [repeated_pipelines, new_scripts, common_keys, own_slots, divided_by_move]
+    checks += [key_order, hanging_group]
     with Sharded(3, 4, election_timeout=3000) as cluster:
         run_checks(select_checks(checks, options.names), cluster.start())
 

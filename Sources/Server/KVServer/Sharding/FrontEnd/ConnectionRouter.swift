@@ -138,8 +138,8 @@ final class ConnectionRouter {
         }
         if case .keys = routed.target { routed.findSlots(in: connection.context.view.routing) }
         if routed.isLong { longReplies.latest = routed.reply }
-        if backlog.isEmpty, operation == nil, mayFollowThoseInFlight(routed),
-            placer.isPlaceable(routed)
+        if backlog.isEmpty, operation == nil, !planner.expectsPipeline,
+            mayFollowThoseInFlight(routed), placer.isPlaceable(routed)
         {
             return placer.place(routed)
         }
@@ -186,6 +186,7 @@ final class ConnectionRouter {
                 return scheduleRetry()
             }
             backlog.removeFirst()
+            planner.noteStart(isPipeline: false)
             needsOperation ? beginOperation(for: [request]) : placer.resend(request)
         }
     }

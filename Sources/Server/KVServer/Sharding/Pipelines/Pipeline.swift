@@ -30,6 +30,7 @@ struct Pipeline {
         _ requests: [RoutedRequest], _ method: PipelinePlanner.Method, on router: ConnectionRouter,
         _ table: RoutingTable
     ) {
+        router.planner.noteStart(isPipeline: true)
         let mayRefuse: Bool = table.hasOutage || requests.contains(where: \.isOverdue)
         let live: [RoutedRequest] =
             mayRefuse ? requests.filter { !router.placer.refuseIfDown($0, table) } : requests

@@ -18,6 +18,10 @@ struct PipelinePlanner {
         case read, locked, merged
     }
 
+    /// True if the connection's latest requests have run as a pipeline.
+    ///
+    /// The next request then waits for those that arrive with it. Sent at once, it would take a round and a log entry by itself.
+    private(set) var expectsPipeline: Bool = false
     private var limit: Int = Self.longest
     private var bypass: PipelineContention.Bypass = PipelineContention.Bypass()
 
@@ -38,6 +42,8 @@ struct PipelinePlanner {
         bypass = router.links.contention.noteConflict(of: router.connection.id, at: now)
         return bypass.covers(pipeline.requests.count, at: now)
     }
+
+    mutating func noteStart(isPipeline: Bool) { expectsPipeline = isPipeline }
 
     /// - Returns: nil if the first request runs alone.
     func plan(for router: ConnectionRouter, by table: RoutingTable) -> (method: Method, count: Int)?
