@@ -36,7 +36,8 @@ public struct ReplicaOptions: Sendable, Hashable {
     ///
     /// A snapshot waits only while the log is less than three times the previous snapshot and a 64th
     /// of the free disk space, and took less than a second to apply. This saves up to two thirds of
-    /// the snapshots when large values are overwritten. It has no effect with value files.
+    /// the snapshots when large values are overwritten. With value files, the limits
+    /// are twelve times the manifest and a third of the data instead of three times the snapshot.
     public var extendedLogBytes: Int = 0
     /// The interval at which members compare state checksums, in cluster time.
     ///

@@ -5,13 +5,15 @@ import Testing
 @testable import Raft
 
 @Suite struct LogExtensionTests {
-    /// The shortest log at which a snapshot is due after one of 800 bytes.
+    /// The shortest log at which a snapshot is due after one of 800 bytes, or after a manifest.
     private func threshold(
         limit: Int = .max, free: Int? = 1 << 30, applyTime: Interval = .milliseconds(999),
-        rank: Int = 0
+        rank: Int = 0, manifest: (bytes: Int, contentBytes: Int)? = nil
     ) -> Int? {
-        let newest = Snapshot(
-            last: LogEnd(term: Term(1), index: LogIndex(1)), byteCount: 800, checksum: 1)
+        var newest = Snapshot(
+            last: LogEnd(term: Term(1), index: LogIndex(1)),
+            byteCount: manifest?.contentBytes ?? 800, checksum: 1)
+        newest.manifestBytes = manifest?.bytes
         return (0...10_000).first { bytes in
             var local = LocalSnapshots(
                 newest: newest, logBytes: bytes, minimumLogBytes: 100, extendedLogBytes: limit)
@@ -24,6 +26,12 @@ import Testing
     @Test func `the log grows to three times the snapshot, and further for a higher rank`() {
         #expect(threshold() == 2400)
         #expect(threshold(rank: 1) == 2700)
+    }
+
+    @Test func `the log grows to twelve times a manifest, but only to a third of the data`() {
+        #expect(threshold(manifest: (100, 9000)) == 1200)
+        #expect(threshold(manifest: (100, 2400)) == 800)
+        #expect(threshold(limit: 0, manifest: (100, 9000)) == 400)
     }
 
     @Test func `the option limits the log, and is off by default`() {

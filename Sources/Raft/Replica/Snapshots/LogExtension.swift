@@ -17,11 +17,15 @@ struct LogExtension: Sendable {
     /// Whether the next snapshot may be postponed, because the log is still small and quick to replay.
     /// - Parameter rank: This member's position in the configuration. Limits grow with it, so that members take turns.
     func allows(logBytes: Int, applyTime: Interval, after snapshot: Snapshot?, rank: Int) -> Bool {
-        // Never postpone a snapshot manifest: it has its own threshold, and a delay keeps value files from being deleted.
-        guard let snapshot, snapshot.manifestBytes == nil else { return false }
-        let bytes: Int = min(
-            maximumBytes, Self.snapshotMultiple * snapshot.byteCount,
-            freeBytes / Self.freeSpaceDivisor)
+        guard let snapshot else { return false }
+        // A manifest is otherwise due at up to four times its size. The limit by the data bounds the disk use, because
+        // the log of two intervals is kept. Value files that have become empty request a snapshot by themselves.
+        let worthwhileBytes: Int =
+            snapshot.manifestBytes.map {
+                min(Self.snapshotMultiple * 4 * $0, snapshot.byteCount / 3)
+            }
+            ?? Self.snapshotMultiple * snapshot.byteCount
+        let bytes: Int = min(maximumBytes, worthwhileBytes, freeBytes / Self.freeSpaceDivisor)
         return logBytes < bytes + bytes / 8 * rank
             && applyTime.nanoseconds < Self.replayNanoseconds / 8 * UInt64(8 + rank)
     }
