@@ -163,31 +163,3 @@ extension ShardCommands {
         return FinishedWork(reply: .ok)
     }
 }
-
-/// Adds the existing keys to the new ``SlotIndex`` of each database.
-private struct SlotIndexing: StoreWork {
-    var database: UInt8 = 0
-    var next: KeyPlace = KeyPlace(rawValue: 0)
-
-    mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
-        while store.databases.visible.contains(database) {
-            var (last, rest): (KeyPlace?, KeyPlace?) = (nil, nil)
-            store.databases.read(database) { keyspace in
-                let index: SlotIndex? = keyspace.shards.slotIndex
-                keyspace.visitEntries(from: next) { place, entry in
-                    if steps <= 0, place != last {
-                        rest = place
-                        return false
-                    }
-                    index?.insert(entry.key, at: place)
-                    (last, steps) = (place, steps - 1)
-                    return true
-                }
-            }
-            next = rest ?? KeyPlace(rawValue: 0)
-            guard rest == nil else { return nil }
-            database += 1
-        }
-        return .ok
-    }
-}

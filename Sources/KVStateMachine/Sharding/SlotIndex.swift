@@ -30,6 +30,18 @@ final class SlotIndex {
         Self.insert(place.position, into: &slots[Int(key.slot)])
     }
 
+    /// Adds positions that are in ascending order.
+    func insert(sorted positions: [UInt64], in slot: UInt16) {
+        guard slots[Int(slot)].isEmpty else {
+            for position in positions { Self.insert(position, into: &slots[Int(slot)]) }
+            return
+        }
+        let count: Int = Self.chunkCapacity / 4 * 3
+        slots[Int(slot)] = stride(from: 0, to: positions.count, by: count).map {
+            Array(positions[$0...].prefix(count))
+        }
+    }
+
     /// Adds a position, unless the slot has it.
     func include(_ position: UInt64, in slot: UInt16) {
         var next: UInt64?

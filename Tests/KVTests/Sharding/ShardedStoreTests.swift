@@ -20,6 +20,18 @@ import Testing
         #expect(try directory.apply(enable) == .outdated)
     }
 
+    @Test func `indexes a slot with very many keys in order`() throws {
+        let directory: GroupBench = GroupBench()
+        try directory.run("MSET " + (0..<1200).map { "{a}\($0) x" }.joined(separator: " "))
+        try directory.require(enable)
+        var positions: [UInt64] = []
+        _ = directory.follower.store.databases.first.shards.slotIndex?.visit("a".slot, from: 0) {
+            positions.append($0)
+            return true
+        }
+        #expect(positions.count == 1200 && positions == positions.sorted())
+    }
+
     @Test func `before version 16 it is refused while another database holds keys`() throws {
         let directory: GroupBench = GroupBench()
         (directory.leader.version, directory.follower.version) = (
