@@ -113,6 +113,34 @@ struct LargeKeyMoveTests {
         #expect(1000..<3000 ~= move.export.passBytes)
     }
 
+    @Test func `a change that keeps the CRC of a string's block is sent`() throws {
+        func record(_ text: String) -> [UInt8] {
+            var writer = ByteWriter(text.bytes)
+            writer.write(CRC32C.checksum(text.bytes, in: 0..<text.utf8.count))
+            return writer.bytes
+        }
+        let (old, new) = (record("old"), record("new"))
+        try #require(CRC32C.checksum(old, in: 0..<7) == CRC32C.checksum(new, in: 0..<7))
+        try source.run("SETRANGE k 20000 end")
+        try source.run("SETRANGE k 5000", old)
+        let move = try start()
+        try pass(move)
+        try source.run("SETRANGE k 5000", new)
+        try finish(move)
+    }
+
+    @Test func `a target keeps a string in memory only until the next key arrives`() throws {
+        try #require("b".slot < "next".slot)
+        try source.run("SETRANGE b 40000 x")
+        try source.run("SET next x")
+        let cold = StoreBench(on: ValueDisk())
+        let target = GroupBench(follower: cold)
+        try target.require(KVCommand(MoveStep.initialize(group: 1, secret: 0)))
+        try pass(try start(to: target)) { cold.settle() }
+        let cache = try #require(cold.store.allocator.cache)
+        #expect(cache.cachedBytes == 0 && cache.spilledBytes < 50_000)
+    }
+
     @Test(
         arguments: quickSample([
             "DEL k", "SET k short", "RENAME k other", "PEXPIRE k 1", "FLUSHALL",
