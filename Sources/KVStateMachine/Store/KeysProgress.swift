@@ -17,6 +17,10 @@ struct KeysProgress {
     private var order: ElementOrder?
     /// Replaces the arguments of the call.
     private var sortedArguments: [UInt8]?
+    /// Set if the sorted elements are those of a sorted set.
+    private var scores: ScoreBatch?
+    /// The command's reply, from the end of its last part until `scores` is done.
+    private var answer: KVReply?
 
     /// - Returns: The reply if the command has finished, otherwise nil.
     mutating func executePart(
@@ -27,7 +31,9 @@ struct KeysProgress {
         }
         if order != nil {
             guard order?.proceed(with: call, steps: steps) == true else { return nil }
-            sortedArguments = order.take()?.arguments
+            sortedArguments = order?.takeArguments()
+            order = nil
+            if sortedArguments != nil { scores = ScoreBatch(call, in: store) }
         }
         guard let arguments = sortedArguments else {
             return proceed(with: call, steps, on: &store, isInTransaction)
@@ -40,18 +46,22 @@ struct KeysProgress {
     private mutating func proceed(
         with call: CommandCall, _ steps: Int, on store: inout KVStore, _ isInTransaction: Bool
     ) -> KVReply? {
-        guard let reply = replyOfPart(of: call, steps, on: &store, isInTransaction) else {
-            return nil
+        if let scores, scores.isDue {
+            scores.proceed(steps, on: &store)
+        } else if let reply = replyOfPart(of: call, steps, on: &store, isInTransaction) {
+            let sum = add(reply, isLast: call.command.spec.keys.answersLast, store.semantics)
+            if case .error = sum {} else if position < call.arguments.count { return nil }
+            answer = sum
+            scores?.close()
         }
-        let answer = add(reply, isLast: call.command.spec.keys.answersLast, store.semantics)
-        if case .error = answer {} else if position < call.arguments.count { return nil }
+        guard let answer, scores?.isDue != true else { return nil }
         store.databases.read(call.command.database) { keyspace in
             keyspace.hook.endCommand(watchedKey, in: keyspace) { _ in Change.Cause(call.command) }
         }
         return answer
     }
 
-    /// - Returns: nil while the values of the part's reply are being copied.
+    /// - Returns: nil while the part has to wait, or the values of its reply are being copied.
     private mutating func replyOfPart(
         of call: CommandCall, _ steps: Int, on store: inout KVStore, _ isInTransaction: Bool
     ) -> KVReply? {
@@ -61,10 +71,14 @@ struct KeysProgress {
             if reply == nil { copying = work }
             return reply
         }
+        defer { if scores != nil { store.allocator.cache?.scoreBatch = nil } }
         if store.isTiered {
             var start: Int = position
             let isReady: Bool = call.withPart(from: &start, steps: steps, store.semantics) {
-                store.isReady(for: $0)
+                if let scores, scores.admits($0, in: store) {
+                    store.allocator.cache?.scoreBatch = scores
+                }
+                return scores?.isDue != true && store.isReady(for: $0)
             }
             guard isReady else { return nil }
         }

@@ -32,6 +32,7 @@ extension Elements {
     /// - Parameter newScore: Gets the old score, and returns nil if the member is removed.
     func probeMember(_ name: ByteView, newScore: (Double?) -> Double?) {
         let old: Double? = score(of: name)
+        guard root?.allocator.cache?.scoreBatch == nil else { return }
         for score in [old, newScore(old)] {
             guard let score, !score.isNaN else { continue }
             _ = search(ElementKey(score: ElementKey.ordered(score), name))

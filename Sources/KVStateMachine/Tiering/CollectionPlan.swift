@@ -49,6 +49,9 @@ struct CollectionPlan {
         }
     }
 
+    /// Loads nothing in advance. The command must be one that prepares its slices, and then prepares the first one too.
+    func leaveToSlices() { cache.probe.isPartial = true }
+
     /// Probes the element before an index. An insertion goes behind that element, and a search may pass through it.
     func probeAround(_ place: Int) { elements.require(max(0, place - 1)..<place) }
 

@@ -215,6 +215,7 @@ internal import Raft
         }
         (isCold, slot) = (false, CacheSlot())
         unsafe cache.coldBytes -= node.extent.bytes
+        unsafe cache.workingSet.noteLoad(ofRun: node.extent.bytes)
         unsafe cache.add(Evictable(self), bytes: 0)
         recount()
     }

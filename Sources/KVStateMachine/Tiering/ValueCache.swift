@@ -43,6 +43,8 @@ internal import Raft
     @safe @exclusivity(unchecked) var workingSet: WorkingSet = WorkingSet()
     /// The most memory for a collection that a log entry changes in random order: see ``WorkingSet``.
     var workingSetLimit: Int = 0
+    /// Set while a part of a command is probed or run whose changes this batch takes.
+    var scoreBatch: ScoreBatch?
     var compaction: ValueCompaction?
     /// The ``Entry/address`` of a string that a move is sending or staging, or 0. Each part would load it again.
     var movingAddress: UInt = 0

@@ -246,6 +246,7 @@ internal import Raft
         guard bytes != nil || entry.isString else { return }
         let cache: ValueCache = cache
         cache.coldBytes -= entry.valueLength
+        cache.workingSet.noteLoad(ofValue: entry.valueLength)
         guard !entry.isLong else {
             unsafe allocate(Entry.arrayBytes, in: cache).initializeMemory(
                 as: [UInt8].self, to: bytes ?? Placeholder.zeros(entry.valueLength).bytes)

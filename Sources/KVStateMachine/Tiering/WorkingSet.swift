@@ -7,7 +7,8 @@ internal import Raft
 /// Each pause costs far more than a read from the page cache. Without a cache, each command would also evict the
 /// collections that the next one changes again. So such an entry gets a small cache, and reads cached values without a pause.
 ///
-/// It also recognizes an entry that changes a collection in random order, and so writes its runs again and again.
+/// It also recognizes an entry that loads and writes the same data again and again: the runs of a collection that it
+/// changes in random order, or a large string that it changes many times.
 struct WorkingSet {
     private var entry: LogIndex = .zero
     private var pauseCount: Int = 0
@@ -21,13 +22,16 @@ struct WorkingSet {
     private(set) var minimumBytes: Int = 0
     /// The bytes that the entry's evictions have written.
     private var spilledBytes: Int = 0
+    /// The bytes of the runs that the entry has loaded.
+    private var loadedBytes: Int = 0
     /// The size of the largest collection that the entry has changed.
     private var changedBytes: Int = 0
 
     @inline(__always)
     mutating func follow(_ index: LogIndex) {
         guard index != entry else { return }
-        (entry, pauseCount, minimumBytes, spilledBytes, changedBytes) = (index, 0, 0, 0, 0)
+        (entry, pauseCount, minimumBytes) = (index, 0, 0)
+        (spilledBytes, loadedBytes, changedBytes) = (0, 0, 0)
     }
 
     mutating func notePause() {
@@ -40,12 +44,23 @@ struct WorkingSet {
         changedBytes = max(changedBytes, byteCount)
     }
 
-    /// Makes space for the changed collection once the entry has written more than its size.
+    mutating func noteLoad(ofRun byteCount: Int) { loadedBytes += byteCount }
+
+    /// Makes space for a large string if the entry has already written as much. Each command needs all of it anyway.
+    mutating func noteLoad(ofValue byteCount: Int) {
+        guard byteCount > 64 << 10, spilledBytes >= byteCount else { return }
+        // A string that grows gets up to a quarter more memory, or up to 1 MiB.
+        minimumBytes = max(minimumBytes, byteCount + byteCount / 4 + 2 << 20)
+    }
+
+    /// Makes space for the changed collection once the entry has both loaded and written more than its size.
+    ///
+    /// A single pass does not, even if its loads evict other changed values.
     /// - Parameter limit: The most memory for that.
     mutating func noteSpill(of byteCount: Int, limit: Int) {
         spilledBytes += byteCount
         let memoryBytes: Int = changedBytes / 2 * 3
-        guard spilledBytes > changedBytes, memoryBytes <= limit else { return }
+        guard min(spilledBytes, loadedBytes) > changedBytes, memoryBytes <= limit else { return }
         minimumBytes = max(minimumBytes, memoryBytes)
     }
 

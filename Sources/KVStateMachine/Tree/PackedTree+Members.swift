@@ -38,6 +38,10 @@ extension PackedTree {
             return found != nil
         }
         guard let score = elements.score(of: name) else { return false }
+        guard !postponeChange(of: name, from: score, to: nil) else {
+            secondary?.remove(name)
+            return true
+        }
         let key = ElementKey(score: ElementKey.ordered(score), name)
         let place = elements.search(key).place
         secondary?.remove(name)
@@ -72,14 +76,16 @@ extension PackedTree {
     /// - Complexity: O(log n).
     func setScore(of name: ByteView, from old: Double?, to score: Double, slot: IndexSlot? = nil) {
         let key = ElementKey(score: ElementKey.ordered(score), name)
-        key.withElement(type, for: self) { element in
-            if let old {
-                let place = elements.search(
-                    ElementKey(score: ElementKey.ordered(old), name)
-                ).place
-                remove(at: place)
+        if !postponeChange(of: name, from: old, to: score) {
+            key.withElement(type, for: self) { element in
+                if let old {
+                    let place = elements.search(
+                        ElementKey(score: ElementKey.ordered(old), name)
+                    ).place
+                    remove(at: place)
+                }
+                insert(element, at: elements.search(key).place)
             }
-            insert(element, at: elements.search(key).place)
         }
         if let secondary, let slot {
             key.withScore { score in

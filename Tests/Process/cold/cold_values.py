@@ -311,9 +311,10 @@ def hit_rate(limit: int) -> None:
 
 
 def scattered_writes(_: int) -> None:
-    """One command with 20,000 elements writes at most three times the size of its cold key."""
+    """20,000 changes in one command write at most three times their cold key, within the limit."""
     limit, size, count = 64 * MIB, 16_000_000, 100_000
     numbers = random.Random(1).sample(range(count), 20_000)
+    peaks = tiering.Peaks(limit)
     with Cluster(2) as cluster:
         limited, unlimited = cluster.members
         # Under load, the cache of a member with this limit shrinks to about this size.
@@ -327,10 +328,15 @@ def scattered_writes(_: int) -> None:
                 batch = range(start, start + 5000)
                 connection.call("HSET", "hash", *(w for n in batch for w in (n, "x" * 150)))
                 connection.call("ZADD", "zset", *(w for n in batch for w in (n, f"{n:070}")))
+                connection.call("SADD", "set", *(f"{n:0150}" for n in batch))
+        fields = ["FIELDS", len(numbers), *numbers]
         for command in (
             ["BF.MADD", "filter", *(number + count // 4 for number in numbers)],
             ["HSET", "hash", *(word for number in numbers for word in (number, "y"))],
+            ["HEXPIRE", "hash", 1000, *fields],
             ["ZADD", "zset", *(word for number in numbers for word in (number, number))],
+            ["ZREM", "zset", *(f"{number:070}" for number in numbers)],
+            ["SPOP", "set", len(numbers)],
         ):
             tiering.take_snapshot(limited)
             before = statistic(limited, "value_written_bytes")
@@ -341,9 +347,11 @@ def scattered_writes(_: int) -> None:
             tiering.take_snapshot(limited)
             written = statistic(limited, "value_written_bytes") - before
             written -= statistic(limited, "value_compacted_bytes") - compacted
-            say(f"{command[0]} wrote {written / size:.1f} times the size of its key")
+            peak = peaks.record(limited) / MIB
+            say(f"{command[0]} wrote {written / size:.1f} times its key; peak {peak:.0f} MiB")
             expect(size / 2 < written <= 3 * size, f"{command[0]} wrote {written} bytes")
         cluster.wait_equal(TIMEOUT)
+    peaks.check()
 
 
 NEED_A_LIMIT = [*value_damage.CHECKS, keys_do_not_fit, keys_are_evicted, bulk_writes, hit_rate]

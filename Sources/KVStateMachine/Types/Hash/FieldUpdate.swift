@@ -15,6 +15,9 @@ struct FieldUpdate: LongWork {
     /// The size of the values that the checking pass has found.
     private var replySize: ReplyBudget = ReplyBudget()
     private var replies: [KVReply] = []
+    /// Set if the fields are taken in the order of their hashes.
+    private var order: ElementOrder?
+    private var isSorting: Bool = false
 
     /// A field with a TTL is two elements, and a change removes and adds both.
     private static let stepsPerChange: Int = 4
@@ -30,7 +33,12 @@ struct FieldUpdate: LongWork {
         if operation == .set, request.conditions.contains(entry == nil ? .xx : .nx) {
             return FinishedWork(reply: .integer(0))
         }
-        return FieldUpdate(request, call, key, at: keyspace.now)
+        var update: FieldUpdate = FieldUpdate(request, call, key, at: keyspace.now)
+        if keyspace.isTiered {
+            update.order = ElementOrder(request, call, changing: entry, in: keyspace)
+            update.isSorting = update.order != nil
+        }
+        return update
     }
 
     private init(
@@ -46,6 +54,7 @@ struct FieldUpdate: LongWork {
     }
 
     func isReady(for steps: Int, in keyspace: borrowing Keyspace) -> Bool {
+        guard !isSorting else { return true }
         var deadline: Int64?
         if case .at(let time) = request.expiry { deadline = time }
         return keyspace.prepareSlice(changing: key) { hash in
@@ -69,6 +78,11 @@ struct FieldUpdate: LongWork {
 
     mutating func proceed(_ steps: inout Int, on keyspace: inout Keyspace) -> KVReply? {
         guard steps > 0 else { return nil }
+        while isSorting {
+            sortFields(steps)
+            // The first change needs a probe, unless the caller cannot pause.
+            guard steps > 1 << 32 else { return nil }
+        }
         let (name, semantics): ([UInt8], Semantics) = (key, keyspace.semantics)
         return unsafe name.withUnsafeBytes { bytes in
             let key: Key = unsafe Key(ByteView(bytes))
@@ -79,7 +93,18 @@ struct FieldUpdate: LongWork {
             arguments = rest
             keyspace.news.hint = EventHint(variant: eventVariant, isUnconditional: hasWritten)
             guard refusal == nil, left == 0 else { return refusal }
-            return request.operation == .set ? .integer(1) : .array(replies)
+            guard request.operation != .set else { return .integer(1) }
+            return .array(order?.inOriginalOrder(replies) ?? replies)
+        }
+    }
+
+    private mutating func sortFields(_ steps: Int) {
+        var rest: KeptArguments = arguments
+        rest.take { call in
+            guard order?.proceed(with: call, steps: steps) == true else { return }
+            isSorting = false
+            guard let sorted = order?.takeArguments() else { return order = nil }
+            arguments = sorted.withView { call.with($0) { KeptArguments($0) } }
         }
     }
 

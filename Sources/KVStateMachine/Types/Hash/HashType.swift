@@ -59,6 +59,7 @@ extension LoadPlan {
         .collection(.hash) { plan, rest in
             while !rest.isEmpty, !rest.take("FIELDS") { _ = rest.next() }
             if !rest.isEmpty { _ = rest.next() }
+            guard !rest.has(SmallHash.maximumFields) else { return plan.leaveToSlices() }
             plan.probeFields(&rest, hasValues, limit: CollectionPlan.lookupsPerSlice)
         }
     }

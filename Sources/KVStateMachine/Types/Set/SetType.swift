@@ -52,12 +52,10 @@ extension LoadPlan {
     static let setPop: LoadPlan = .sources { call, keyspace, cache in
         CollectionPlan.probe(.set, of: call, in: keyspace, cache) { plan, rest in
             let (count, size): (Int?, Int) = (try? rest.popCount(), plan.elements.count)
+            guard count ?? 1 <= CollectionPlan.lookupsPerSlice else { return plan.leaveToSlices() }
             var places: RandomPlaces = RandomPlaces(
                 min(count ?? 1, size), below: size, keyspace.generator(for: call, Key(plan.key)))
-            for _ in 0..<CollectionPlan.lookupsPerSlice {
-                guard let place = places.next() else { break }
-                plan.probeAround(place)
-            }
+            while let place = places.next() { plan.probeAround(place) }
         }
     }
 }

@@ -147,7 +147,11 @@ extension SetCommands {
         let size = members.count
         guard size > 0, wanted > 0 else { return .grouped([], .set) }
         let places = RandomPlaces(min(wanted, size), below: size, random)
-        keyspace.unfinished = PoppedMembers(key.bytes.bytes, members, places)
+        if PopSweep.suits(call, count: min(wanted, size), of: members) {
+            keyspace.unfinished = PopSweep(key.bytes.bytes, places)
+        } else {
+            keyspace.unfinished = PoppedMembers(key.bytes.bytes, members, places)
+        }
         return .null
     }
 
