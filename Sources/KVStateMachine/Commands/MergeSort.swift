@@ -14,6 +14,35 @@ struct MergeSort<Item> {
     // The next index in each of these runs.
     private var (left, right) = (0, 1)
 
+    /// Adds an item, and drops the last one in the order if there are more than `limit`. All items must be added this way.
+    ///
+    /// The items form a heap, which loses the order of equal ones. It takes one step for each item that moves.
+    @inline(__always)
+    mutating func add(
+        _ item: Item, keeping limit: Int, _ steps: inout Int,
+        by comes: (Item, Item, inout Int) -> Bool
+    ) {
+        var hole: Int = 0
+        if items.count < limit {
+            hole = items.count
+            items.append(item)
+            while hole > 0, comes(items[(hole - 1) / 2], item, &steps) {
+                items[hole] = items[(hole - 1) / 2]
+                (hole, steps) = ((hole - 1) / 2, steps - 1)
+            }
+        } else {
+            guard limit > 0, comes(item, items[0], &steps) else { return }
+            while 2 * hole + 1 < limit {
+                var child: Int = 2 * hole + 1
+                if child + 1 < limit, comes(items[child], items[child + 1], &steps) { child += 1 }
+                guard comes(item, items[child], &steps) else { break }
+                items[hole] = items[child]
+                (hole, steps) = (child, steps - 1)
+            }
+        }
+        items[hole] = item
+    }
+
     /// Takes one step for each item in each round.
     /// - Parameter comes: Whether the first item comes before the second. It may take further steps.
     /// - Returns: Whether all items are in order.

@@ -10,6 +10,32 @@ struct SortedElements {
         var text: ByteView?
     }
 
+    /// Only items with the same element are equal.
+    private struct Order {
+        let isReversed: Bool
+        let semantics: Semantics
+
+        @inline(__always)
+        func comes(_ a: Item, before b: Item, _ steps: inout Int) -> Bool {
+            let compared: Int =
+                min(a.text?.count ?? 0, b.text?.count ?? 0) &+ min(a.element.count, b.element.count)
+            if compared >= 4 * Semantics.bytesPerStep {
+                steps -= semantics.steps(forBytes: compared / 4)
+            }
+            guard a.number == b.number else { return (a.number < b.number) != isReversed }
+            return isReversed ? Self.hasLowerText(b, than: a) : Self.hasLowerText(a, than: b)
+        }
+
+        private static func hasLowerText(_ first: Item, than second: Item) -> Bool {
+            switch (first.text, second.text) {
+            case (nil, .some): true
+            case (.some, nil): false
+            case (let one?, let other?) where !(one == other): one < other
+            case (nil, nil), (.some, .some): first.element < second.element
+            }
+        }
+    }
+
     let options: SortOptions
     let semantics: Semantics
     private let elements: Elements
@@ -20,6 +46,10 @@ struct SortedElements {
     private let isAlphabetic: Bool
 
     private var sort = MergeSort<Item>()
+    /// The number of elements that have been given to `sort`.
+    private var gatheredCount: Int = 0
+    /// The number of items that `sort` keeps, if `LIMIT` needs only a few.
+    private let keptCount: Int?
     /// Bytes of the patterns and weights so far. One long weight may belong to any number of elements.
     private var processedBytes = 0
     private var resultSize: ReplyBudget = ReplyBudget()
@@ -63,11 +93,14 @@ struct SortedElements {
             isTrial ? nil : keyspace.lookups.frozen?.arena ?? ScratchArena(in: keyspace.allocator)
         (self.arena, isLogged, isTiered) = (arena, call.isLogged, keyspace.isTiered)
         sliceBytes = isTrial || call.turn > 0 ? nil : keyspace.allocator.cache?.commandBytes
-        arena?.count(2 * count * MemoryLayout<Item>.stride)
-        sort.items.reserveCapacity(count)
+        let needed: Int = options.places(of: count).upperBound
+        keptCount = isSorted && needed <= count / 4 && semantics.has(.revisedSteps) ? needed : nil
+        arena?.count(2 * (keptCount ?? count) * MemoryLayout<Item>.stride)
+        sort.items.reserveCapacity(keptCount ?? count)
         if !isSorted, semantics.has(.sortedIntegerSets), let integers = IntegerSet(elements) {
             keyspace.lookups.pass(4 * integers.members.count)
             sort.items = integers.members.map { Item(element: arena?.copy($0) ?? $0) }
+            gatheredCount = count
         }
     }
 
@@ -79,9 +112,16 @@ struct SortedElements {
     }
 
     private func nextPlaces(_ count: Int) -> Range<Int> {
-        let (all, done): (Range<Int>, Int) = (0..<self.count, sort.items.count)
+        let (all, done): (Range<Int>, Int) = (0..<self.count, gatheredCount)
         return isReadBackwards
             ? all.dropLast(done).suffix(count) : all.dropFirst(done).prefix(count)
+    }
+
+    /// The steps for gathering and sorting short elements, and for the results. A lookup of a key takes longer than other steps.
+    var expectedSteps: Int {
+        let rounds: Int = Int.bitWidth - (keptCount ?? count).leadingZeroBitCount
+        let results: Int = options.places(of: count).count * options.results.count
+        return count * rounds + (count + results) * (options.namesKeys ? 8 : 1)
     }
 
     mutating func takeResults() -> [KVAnswer] { exchange(&results, with: []) }
@@ -121,17 +161,10 @@ struct SortedElements {
     {
         try gather(&steps, in: keyspace)
         guard steps > 0 else { return false }
-        let (isReversed, semantics) = (options.isReversed, semantics)
-        let isInOrder =
-            !isSorted
-            || sort.proceed(&steps) { a, b, steps in
-                let compared =
-                    min(a.text?.count ?? 0, b.text?.count ?? 0)
-                    + min(a.element.count, b.element.count)
-                steps -= semantics.steps(forBytes: compared / 4)
-                return isReversed ? Self.comes(b, before: a) : Self.comes(a, before: b)
-            }
-        guard isInOrder else { return false }
+        let order: Order = Order(isReversed: options.isReversed, semantics: semantics)
+        guard !isSorted || sort.proceed(&steps, by: { order.comes($0, before: $1, &$2) }) else {
+            return false
+        }
         let sliceBytes: Int? = steps < 1 << 32 ? sliceBytes : nil
         if !exchange(&isOrdered, with: true), sliceBytes != nil, options.namesKeys { return false }
         return try answer(
@@ -141,7 +174,8 @@ struct SortedElements {
     private mutating func gather(_ steps: inout Int, in keyspace: borrowing Keyspace)
         throws(KVError)
     {
-        while sort.items.count < count {
+        let order: Order = Order(isReversed: options.isReversed, semantics: semantics)
+        while gatheredCount < count {
             guard steps > 0 else { return }
             let part: Range<Int> = nextPlaces(steps)
             var found: [ByteView] = []
@@ -154,7 +188,13 @@ struct SortedElements {
             var left = steps
             for element in found where left > 0 {
                 left -= 1
-                sort.items.append(try item(element, &left, in: keyspace))
+                let item: Item = try self.item(element, &left, in: keyspace)
+                if let keptCount {
+                    sort.add(item, keeping: keptCount, &left) { order.comes($0, before: $1, &$2) }
+                } else {
+                    sort.items.append(item)
+                }
+                gatheredCount += 1
                 if semantics.has(.boundedWork) { steps = left }
             }
             steps = left
@@ -237,15 +277,5 @@ struct SortedElements {
         guard isTiered else { return .value(arena.copy(value)) }
         if isLogged { arena.count(value.count + 2 * KVReply.overhead) }
         return .reply(.bytes(value.bytes))
-    }
-
-    private static func comes(_ first: Item, before second: Item) -> Bool {
-        if first.number != second.number { return first.number < second.number }
-        switch (first.text, second.text) {
-        case (nil, .some): return true
-        case (.some, nil): return false
-        case (let one?, let other?) where !(one == other): return one < other
-        case (nil, nil), (.some, .some): return first.element < second.element
-        }
     }
 }

@@ -38,7 +38,7 @@ enum SortCommands: CommandFamily {
             let key = call.key()
             let options = try SortOptions(&call, storing: false)
             var sorted = try SortedElements(of: key, options, for: call, in: keyspace)
-            return .inParts(in: keyspace) { keyspace, steps in
+            return .inParts(in: keyspace, expectedSteps: sorted.expectedSteps) { keyspace, steps in
                 do throws(KVError) {
                     guard try sorted.proceed(&steps, in: keyspace) else { return nil }
                     return .array(sorted.results)
@@ -144,13 +144,19 @@ private struct SortedReply: LongWork {
             reply = ReplyBuilder(.answer(.array(results)), semantics)
             return reply?.proceed(&steps)
         }
-        while chargedCount < sorted.resultCount {
-            guard steps > 0 else { return nil }
+        var appender: ElementAppender = ElementAppender()
+        while chargedCount < sorted.resultCount, steps > 0 {
             let value: ByteView? = results.isEmpty ? nil : results[chargedCount].storedBytes
             steps -= 1 + semantics.steps(forBytes: value?.count ?? Int(storedLengths[chargedCount]))
-            if let value { list.append(value) }
+            if let value {
+                ElementKey(score: 0, value).withElement(.list, for: list) {
+                    appender.append($0, to: list)
+                }
+            }
             chargedCount += 1
         }
+        appender.flush(to: list)
+        guard chargedCount == sorted.resultCount else { return nil }
         unsafe target.withUnsafeBytes {
             let key = unsafe Key(ByteView($0))
             keyspace.recordingChange(of: key, by: Change.Cause(command)) {

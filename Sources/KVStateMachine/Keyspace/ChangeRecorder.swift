@@ -7,20 +7,8 @@ internal import Raft
 /// A command may write a key many times, and yields one record for it. Watchers resume by the number of a record within its
 /// entry, so all members have to produce the same records in the same order.
 struct ChangeRecorder {
-    private struct Location: Hashable {
-        let database: UInt8
-        let key: [UInt8]
-    }
-
-    /// A key before the current command. Both properties are nil if it did not exist.
-    private struct OldState {
-        let digest: UInt64?
-        let type: UInt8?
-    }
-
     private let news: News
-    /// The keys that the current command has written.
-    private var written: [Location: OldState] = [:]
+    private var written: WrittenKeys = WrittenKeys()
     private(set) var isTracking: Bool = false
 
     init(_ news: News) { self.news = news }
@@ -29,18 +17,15 @@ struct ChangeRecorder {
 
     /// - Returns: Whether ``didChange(_:to:in:_:)`` has to follow.
     mutating func willChange(
-        _ key: Key, from entry: Entry?, in database: UInt8, _ cause: WriteCause
-    )
-        -> Bool
-    {
+        _ key: Key, from entry: Entry?, in keyspace: borrowing Keyspace, _ cause: WriteCause
+    ) -> Bool {
+        let database: UInt8 = keyspace.number
         switch cause {
         case .command:
             guard isTracking else { break }
-            let location: Location = Location(database: database, key: key.bytes.bytes)
-            if written[location] == nil {
-                written[location] = OldState(
-                    digest: entry?.stateDigest(key.hash), type: entry?.typeNumber)
-            }
+            written.add(
+                key.bytes, at: keyspace.secret.place(of: key), in: database,
+                WrittenKeys.OldState(digest: entry?.stateDigest(key.hash), type: entry?.typeNumber))
         case .expiry: news.note(.expired, key.bytes, in: database)
         case .fieldExpiry(removesKey: true):
             news.note(.expired, key.bytes, in: database, by: .fieldExpiry)
@@ -77,15 +62,23 @@ struct ChangeRecorder {
         _ keys: NamedKeys, in keyspace: borrowing Keyspace,
         by cause: (_ isFirst: Bool) -> Change.Cause
     ) {
-        for (index, name) in keys.names.enumerated() where !written.isEmpty {
-            let location: Location = Location(database: keyspace.number, key: name)
-            let found: OldState? =
-                keys.mayRepeat ? written[location] : written.removeValue(forKey: location)
-            guard let before = found else { continue }
-            let variant: EventVariant =
-                news.streamsWithNewConsumer.contains(name) ? .createdConsumer : news.hint.variant
-            name.withView {
-                record(Key($0), from: before, in: keyspace, by: cause(index == 0).with(variant))
+        keys.encoded.withView { names in
+            var offset: Int = 0
+            while offset < names.count, !written.isEmpty {
+                let isFirst: Bool = offset == 0
+                let length: Int = Int(names.load(UInt32.self, at: offset))
+                let key: Key = Key(names.view(at: offset + CommandCall.lengthBytes, count: length))
+                offset += CommandCall.lengthBytes + length
+                let place: KeyPlace = keyspace.secret.place(of: key)
+                guard
+                    let before = written.take(
+                        key.bytes, at: place, in: keyspace.number, keeps: keys.mayRepeat)
+                else { continue }
+                let hasNewConsumer: Bool =
+                    !news.streamsWithNewConsumer.isEmpty
+                    && news.streamsWithNewConsumer.contains(key.bytes.bytes)
+                let variant: EventVariant = hasNewConsumer ? .createdConsumer : news.hint.variant
+                record(key, from: before, in: keyspace, by: cause(isFirst).with(variant))
             }
         }
         written.removeAll()
@@ -93,7 +86,8 @@ struct ChangeRecorder {
     }
 
     private func record(
-        _ key: Key, from old: OldState, in keyspace: borrowing Keyspace, by cause: Change.Cause
+        _ key: Key, from old: WrittenKeys.OldState, in keyspace: borrowing Keyspace,
+        by cause: Change.Cause
     ) {
         guard let entry = keyspace.peek(key) else {
             if old.digest != nil { news.note(.deleted, key.bytes, in: keyspace.number, by: cause) }
@@ -112,7 +106,8 @@ struct ChangeRecorder {
 
 /// The keys whose changes are recorded when a command ends, in the order of its arguments.
 struct NamedKeys {
-    private(set) var names: [[UInt8]] = []
+    /// The names, each after its length.
+    private(set) var encoded: [UInt8] = []
     /// Whether a key that is named twice is recorded twice.
     let mayRepeat: Bool
 
@@ -129,14 +124,24 @@ struct NamedKeys {
         var rest: CommandCall = call
         rest.position = 0
         if positions.areInStreams, let request = try? StreamRequest(&rest) {
-            names = request.streams.map(\.key.bytes)
+            for stream in request.streams { append(stream.key) }
         }
         var index: Int = 0
         while positions.step > 0, !rest.isEmpty, positions.last < 0 || index < positions.last {
             index += 1
             let argument: ByteView = rest.next()
-            if positions.contains(index) { names.append(argument.bytes) }
+            if positions.contains(index) { append(argument) }
         }
+    }
+
+    var isEmpty: Bool { encoded.isEmpty }
+
+    private mutating func append(_ name: ByteView) {
+        if isEmpty { encoded.reserveCapacity(64) }
+        unsafe withUnsafeBytes(of: UInt32(name.count).littleEndian) {
+            unsafe encoded.append(contentsOf: $0)
+        }
+        unsafe encoded.append(contentsOf: name.buffer)
     }
 }
 

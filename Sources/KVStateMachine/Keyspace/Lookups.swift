@@ -87,11 +87,13 @@ package struct FirstSlices {
     let steps: Int
     /// The steps that are left for all queries of indexes together.
     var querySteps: Int
+    /// The steps that are left for reads that need more than `steps`. Detaching such a read would cost more than finishing it.
+    var spareSteps: Int
 
     /// The number of steps that every query gets. It is enough to take a version of the index.
     static var minimumSteps: Int { 16 }
 
-    package init(steps: Int, querySteps: Int) {
-        (self.steps, self.querySteps) = (steps, querySteps)
+    package init(steps: Int, querySteps: Int, spareSteps: Int) {
+        (self.steps, self.querySteps, self.spareSteps) = (steps, querySteps, spareSteps)
     }
 }

@@ -75,7 +75,7 @@ final class WriteHook {
     {
         guard isListening || recorder.isWatched else { return nil }
         let entry: Entry? = keyspace.storedEntry(key)
-        var needsResult: Bool = recorder.willChange(key, from: entry, in: keyspace.number, cause)
+        var needsResult: Bool = recorder.willChange(key, from: entry, in: keyspace, cause)
         for observer in observers
         where observer.willChange(key.bytes, from: entry, in: keyspace.number, cause) {
             needsResult = true
@@ -115,7 +115,7 @@ final class WriteHook {
     func beginCommand(_ call: CommandCall) -> NamedKeys? {
         guard recorder.isWatched else { return nil }
         let keys: NamedKeys = NamedKeys(of: call)
-        if !keys.names.isEmpty {
+        if !keys.isEmpty {
             recorder.beginTracking()
             isListening = true
         }
@@ -128,7 +128,7 @@ final class WriteHook {
         _ keys: NamedKeys?, in keyspace: borrowing Keyspace,
         by cause: (_ isFirst: Bool) -> Change.Cause
     ) {
-        guard let keys, !keys.names.isEmpty else { return }
+        guard let keys, !keys.isEmpty else { return }
         recorder.endTracking(keys, in: keyspace, by: cause)
         isListening = !observers.isEmpty
     }

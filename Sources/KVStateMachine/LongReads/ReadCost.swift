@@ -7,6 +7,8 @@ package enum ReadCost {
     case reply
     /// The command may scan the whole value of each of its keys.
     case values
+    /// The command scans a HyperLogLog for each of its keys. No earlier command can make one long.
+    case hyperLogLogs
     /// A JSON command, which may scan its values many times, depending on its paths.
     case paths
     case unbounded
@@ -18,9 +20,11 @@ package enum ReadCost {
         return switch id.name {
         case "keys", "lcs": .unbounded
         case "sort_ro", "sunion", "sinter", "sdiff", "sintercard", "zunion", "zinter", "zdiff",
-            "zintercard", "geosearch", "georadius_ro", "georadiusbymember_ro", "lpos", "pfcount",
-            "xinfo", "xpending", "dump":
+            "zintercard", "geosearch", "georadius", "georadiusbymember", "georadius_ro",
+            "georadiusbymember_ro", "lpos", "xinfo",
+            "xpending", "dump":
             .values
+        case "pfcount": .hyperLogLogs
         case _: .reply
         }
     }
@@ -36,10 +40,12 @@ package enum ReadCost {
         keysMayGrow: Bool = false
     ) -> Bool {
         var call: CommandCall = CommandCall(command, unsafe ByteView(arguments), now: 0)
-        var room: Int = keysMayGrow ? 0 : cheapBytes
-        guard command.kind == .transaction else { return exceeds(&room, call, in: store) }
+        var room: Int = cheapBytes
+        guard command.kind == .transaction else {
+            return exceeds(&room, call, keysMayGrow, in: store)
+        }
         while !call.isEmpty {
-            if case .command(let item) = call.item(), exceeds(&room, item, in: store) {
+            if case .command(let item) = call.item(), exceeds(&room, item, keysMayGrow, in: store) {
                 return true
             }
         }
@@ -51,18 +57,24 @@ package enum ReadCost {
         command.kind == .transaction || all[Int(command.place)] != .reply
     }
 
-    private static func exceeds(_ room: inout Int, _ call: CommandCall, in store: borrowing KVStore)
-        -> Bool
-    {
+    private static func exceeds(
+        _ room: inout Int, _ call: CommandCall, _ keysMayGrow: Bool, in store: borrowing KVStore
+    ) -> Bool {
         let cost: ReadCost = all[Int(call.command.place)]
-        guard cost != .reply else { return false }
-        guard cost != .unbounded, call.arguments.count < cheapBytes else { return true }
-        if cost == .paths {
-            let paths: ArraySlice<ByteView> = call.allArguments.dropFirst()
-            guard !paths.contains(where: { mayRepeatNodes($0.bytes) }) else { return true }
+        switch cost {
+        case .reply: return false
+        case .unbounded: return true
+        case .hyperLogLogs:
+            guard call.arguments.count < cheapBytes else { return true }
+            room -= call.count * HyperLogLog.denseBytes
+            return room <= 0
+        case .values: guard !keysMayGrow, call.arguments.count < cheapBytes else { return true }
+        case .paths:
             // Pending writes cannot make a document unexpectedly large, because every JSON write counts as expanding.
             // A plain path reads no more than was written.
-            if room == 0 { room = cheapBytes }
+            guard call.arguments.count < cheapBytes,
+                !call.allArguments.dropFirst().contains(where: { mayRepeatNodes($0.bytes) })
+            else { return true }
         }
         for key in CommandKeys(of: call).names {
             // A pending command may rename a large value to a key that is missing now.

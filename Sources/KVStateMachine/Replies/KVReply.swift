@@ -297,10 +297,23 @@ extension KVReply {
         case .grouped(let replies, .keyed) where replies.count == 3:
             max(replies[0].valueBytes, replies[1].valueBytes)
         case .array(let replies), .grouped(let replies, _):
-            replies.reduce(0) { $0 + $1.valueBytes + Self.overhead }
+            Self.valueBytes(of: replies)
         // Count only long errors, which only a script can produce.
         case .error(let error): error.text.count > 1 << 10 ? error.text.count : 0
         case .ok, .null, .integer, .type, .unmet, .double, .noArray, .published, .boolean: 0
         }
+    }
+
+    private static func valueBytes(of replies: [KVReply]) -> Int {
+        var sum: Int = overhead * replies.count
+        for index in replies.indices {
+            // Passing an item to a call would retain it.
+            if case .bytes(let bytes) = replies[index] {
+                sum += bytes.count
+            } else {
+                sum += replies[index].valueBytes
+            }
+        }
+        return sum
     }
 }

@@ -71,14 +71,20 @@ extension KVAnswer {
     /// Runs `part` as the first slice, and returns its result, or a long answer that calls it until it has one.
     /// - Parameters:
     ///   - firstSteps: Shortens the first slice of a read that bypasses the log.
+    ///   - expectedSteps: About the most that the read takes. If they fit, it gets ``FirstSlices/spareSteps`` in its first slice.
     ///   - isReady: Prepares each later slice: see ``LongWork/isReady(for:in:)``.
     ///   - takePrefix: See ``LongAnswer/takePrefix()``.
     static func inParts(
-        in keyspace: borrowing Keyspace, firstSteps: Int? = nil, _ part: @escaping LongAnswer.Part,
+        in keyspace: borrowing Keyspace, firstSteps: Int? = nil, expectedSteps: Int = .max,
+        _ part: @escaping LongAnswer.Part,
         isReady: LongAnswer.Preparation? = nil, takePrefix: (() -> LongAnswer.Prefix)? = nil
     ) -> KVAnswer {
-        firstSlice(in: keyspace, steps: firstSteps, mayWait: isReady != nil) { part(keyspace, &$0) }
-            ?? .later(LongAnswer(.keyspace(part, isReady), takePrefix))
+        let left: Int = keyspace.lookups.firstSlices?.spareSteps ?? 0
+        // With value files, only the data of an ordinary slice have been loaded.
+        let spare: Int = expectedSteps <= left && !keyspace.isTiered ? left : 0
+        return firstSlice(in: keyspace, steps: firstSteps, spare: spare, mayWait: isReady != nil) {
+            part(keyspace, &$0)
+        } ?? .later(LongAnswer(.keyspace(part, isReady), takePrefix))
     }
 
     /// The same for work that reads the whole store.
@@ -101,7 +107,7 @@ extension KVAnswer {
 
     /// - Returns: nil if more slices have to follow.
     private static func firstSlice(
-        in keyspace: borrowing Keyspace, steps firstSteps: Int?, mayWait: Bool,
+        in keyspace: borrowing Keyspace, steps firstSteps: Int?, spare: Int = 0, mayWait: Bool,
         _ part: (inout Int) -> KVAnswer?
     ) -> KVAnswer? {
         if keyspace.isTiered, mayWait, keyspace.allocator.cache?.probe.defersFirstSlice == true {
@@ -110,9 +116,10 @@ extension KVAnswer {
         let stepsAtOnce: Int = min(
             keyspace.lookups.stepsAtOnce, firstSteps ?? .max,
             keyspace.lookups.firstSlices?.steps ?? .max)
-        var steps: Int = stepsAtOnce
+        var steps: Int = stepsAtOnce + spare
         let answer: KVAnswer? = part(&steps)
-        keyspace.lookups.pass(stepsAtOnce - steps)
+        keyspace.lookups.pass(stepsAtOnce + spare - steps)
+        if spare > 0, steps < spare { keyspace.lookups.firstSlices?.spareSteps = max(0, steps) }
         return answer
     }
 

@@ -133,7 +133,7 @@ extension ByteView {
     /// A search spends most of its time here, so the reads have no bounds checks.
     /// - Returns: The number of skipped elements, and the offset of the next element.
     @inline(__always)
-    private func skip(
+    func skip(
         from start: Int, _ type: DataType, before word: UInt64
     ) -> (passed: Int, offset: Int) {
         guard let base = unsafe buffer.baseAddress else { return (0, start) }
@@ -186,6 +186,21 @@ extension ByteView {
         return (passed, offset)
     }
 
+    /// The score of a member in the page of a sorted set.
+    func score(of name: ByteView) -> Double? {
+        var offset: Int = 0
+        while offset < count {
+            assert(WorkProbe.note())
+            let score: Range<Int> = run(at: offset)
+            let member: Range<Int> = run(at: score.upperBound)
+            if member.count == name.count, self[member] == name {
+                return ElementKey.score(ofOrdered: self[score].leadingWord)
+            }
+            offset = member.upperBound
+        }
+        return nil
+    }
+
     /// The number of elements in the page.
     func elementCount(_ type: DataType) -> Int { skip(atMost: .max, type).passed }
 
@@ -207,6 +222,13 @@ struct ElementKey {
     init(_ name: ByteView) {
         word = UInt64(Self.hash(of: name)) << 32 | name.leadingWord >> 32
         self.name = name
+    }
+
+    /// The key of an element that stores the hash of its name.
+    @inline(__always)
+    init(hashed element: Element) {
+        word = element.bytes[element.bytes.run(at: 0)].leadingWord
+        name = element.name
     }
 
     /// Creates the key of a sorted set's member.

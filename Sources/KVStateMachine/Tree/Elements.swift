@@ -85,7 +85,9 @@ extension Elements {
 
     /// See ``TreeNode/findPage(prefetches:_:)``. A small collection has only one page.
     @inline(__always)
-    func findPage(_ choose: (TreeNode) -> Int) -> ByteView { root?.findPage(choose) ?? page }
+    func findPage(prefetches: Bool = true, _ choose: (TreeNode) -> Int) -> ByteView {
+        root?.findPage(prefetches: prefetches, choose) ?? page
+    }
 
     /// The first element; nil if there is none, or if a probe has reached a cold run.
     var first: Element? {
@@ -171,6 +173,7 @@ extension Elements {
         if let secondary {
             return Elements(secondary, secondary: nil).search(ElementKey(name)).found?.score
         }
+        if root?.isPage ?? true { return (root?.page ?? page).score(of: name) }
         var score: Double?
         visit { element in
             if element.name == name { score = element.score }
@@ -255,6 +258,7 @@ extension Elements {
         }
         // Elements are length-prefixed, so a page cannot be read backwards. Collect the offsets first.
         var offsets: [Int] = []
+        offsets.reserveCapacity(min(left, 128))
         while left > 0, offset < page.count {
             offsets.append(offset)
             offset = page.endOfElement(at: offset, type)

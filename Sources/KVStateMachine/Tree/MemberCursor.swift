@@ -4,31 +4,45 @@
 ///
 /// It points into the set's memory, and is valid until the store changes or evicts values.
 struct MemberCursor {
-    /// The page of the previous lookup, from that member's position on.
+    /// The page of the previous lookup, after that member's position.
     private var rest: ByteView = .empty
+    private var type: DataType = .set
     /// The keys whose ``ElementKey/word`` is strictly between these two can only be in ``rest``.
     private var (previousWord, endWord): (UInt64, UInt64) = (0, 0)
 
-    mutating func find(_ name: ByteView, in set: Elements) -> Element? {
+    /// - Parameter set: Always the same. It is needed only to find another page.
+    @inline(__always)
+    mutating func find(_ key: ElementKey, in set: @autoclosure () -> Elements) -> Element? {
         assert(WorkProbe.note())
-        let key: ElementKey = ElementKey(name)
-        if key.word <= previousWord || key.word >= endWord {
-            endWord = .max
-            rest = set.findPage { node in
-                let index: Int = node.branch(before: key).index
-                if index + 1 < node.branches.count { endWord = node.branches[index + 1].word }
-                return index
-            }
-            // The member may be the first one of the next page.
-            guard key.word < endWord else {
-                endWord = 0
-                return set.search(key).found
-            }
+        if key.word <= previousWord || key.word >= endWord, !move(to: key, in: set()) {
+            return set().search(key).found
         }
-        let offset: Int = rest.search(key, set.type).offset
-        (rest, previousWord) = (rest[offset..<rest.count], key.word)
-        guard rest.count > 0 else { return nil }
-        let element: Element = rest.element(at: 0, set.type)
-        return element.name == name ? element : nil
+        return findInRest(key)
+    }
+
+    /// - Returns: False if the member may be the first one of the next page.
+    private mutating func move(to key: ElementKey, in set: Elements) -> Bool {
+        (type, endWord) = (set.type, .max)
+        rest = set.findPage { node in
+            let index: Int = node.branch(before: key).index
+            if index + 1 < node.branches.count { endWord = node.branches[index + 1].word }
+            return index
+        }
+        guard key.word >= endWord else { return true }
+        endWord = 0
+        return false
+    }
+
+    private mutating func findInRest(_ key: ElementKey) -> Element? {
+        var offset: Int = rest.skip(from: 0, type, before: key.word).offset
+        defer { (rest, previousWord) = (rest[offset..<rest.count], key.word) }
+        while offset < rest.count {
+            let word: UInt64 = rest[rest.run(at: offset)].leadingWord
+            guard word <= key.word else { return nil }
+            let element: Element = rest.element(at: offset, type)
+            offset &+= element.bytes.count
+            if word == key.word, element.name == key.name { return element }
+        }
+        return nil
     }
 }

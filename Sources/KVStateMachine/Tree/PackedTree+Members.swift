@@ -44,7 +44,7 @@ extension PackedTree {
         }
         let key = ElementKey(score: ElementKey.ordered(score), name)
         let place = elements.search(key).place
-        secondary?.remove(name)
+        secondary?.remove(existing: ElementKey(name))
         remove(at: place)
         return true
     }
@@ -122,7 +122,7 @@ extension PackedTree {
     func removeMember(at place: Int, _ look: (Element) -> Void) {
         remove(at: place) {
             look($0)
-            secondary?.remove($0.name)
+            secondary?.remove(existing: ElementKey($0.name))
         }
     }
 
@@ -134,7 +134,7 @@ extension PackedTree {
         } else if let secondary {
             // Avoid ``elements``: it retains the score index's root, so the removal would copy shared nodes.
             Elements(root, secondary: nil).visit(places) {
-                secondary.remove($0.name)
+                secondary.remove(existing: ElementKey($0.name))
                 return true
             }
         }

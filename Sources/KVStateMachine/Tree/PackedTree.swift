@@ -86,7 +86,15 @@ extension PackedTree {
     func insert(_ element: ByteView, at place: Int) {
         precondition(place >= 0 && place <= count, "an element at place \(place) of \(count)")
         if isRecorded { allocator.treeEdits.willInsert(at: place, in: self) }
-        let its = Extent(element, type)
+        insert(element, Extent(element, type), at: place)
+    }
+
+    /// Appends elements to a collection that no key has yet.
+    /// - Parameter page: Elements that fit one page. They must not point into this collection.
+    func append(page: ByteView) { insert(page, Extent(page: page, type), at: count) }
+
+    @inline(__always)
+    private func insert(_ element: ByteView, _ its: Extent, at place: Int) {
         var copied = 0
         let more = changeRoot { node in
             node.isPage
@@ -190,6 +198,17 @@ extension PackedTree {
         }
         node.sumUp(to: node.extent.removing(its, at: place))
         return its
+    }
+
+    /// Removes a name that is known to exist. That usually takes one descent instead of two.
+    func remove(existing key: ElementKey) {
+        var copied: Int = 0
+        // Cold runs that a search only passes must not count as changed.
+        let isDone: Bool =
+            !isRecorded && !allocator.isTiered
+            && changeRoot { $0.removeInner(key, &copied) } != nil
+        finishChange(copied)
+        if !isDone { remove(key.name) }
     }
 
     /// Removes the elements in a range of indexes.

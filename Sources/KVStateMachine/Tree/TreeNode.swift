@@ -324,8 +324,8 @@ extension TreeNode {
     /// Calls `look` with the element at an index, and then removes that element from the page.
     /// - Returns: The extent of the removed element.
     @inline(__always)
-    func remove(at place: Int, _ look: (Element) -> Void) -> Extent {
-        let start = offset(ofElement: place)
+    func remove(at place: Int, offset known: Int? = nil, _ look: (Element) -> Void) -> Extent {
+        let start = known ?? offset(ofElement: place)
         let element = page.element(at: start, type)
         look(element)
         let its = Extent(element.bytes, type)

@@ -22,6 +22,24 @@ extension TreeNode {
         return unsafe next._withUnsafeGuaranteedRef { $0.page }
     }
 
+    /// Removes an element that exists, unless it is the first of its page. This node must not be shared.
+    /// - Returns: The extent of the removed element.
+    func removeInner(_ key: ElementKey, _ copied: inout Int) -> Extent? {
+        guard !isPage else {
+            let (place, offset): (Int, Int) = page.search(key, type)
+            guard place > 0, offset < page.count else { return nil }
+            return remove(at: place, offset: offset) { _ in }
+        }
+        let index: Int = branch(before: key).index
+        let (removed, isSparse): (Extent?, Bool) = change(index, &copied) { below, copied in
+            (below.removeInner(key, &copied), below.isSparse)
+        }
+        guard let removed else { return nil }
+        if isSparse { joinNodes(around: index + 1, &copied) }
+        sumUp(to: extent.removing(removed, at: 0))
+        return removed
+    }
+
     /// Finds the child that holds the element at index `place`, which must exist.
     /// - Returns: The child's index, and the number of elements and of bytes before that child.
     @inline(__always)
@@ -39,6 +57,19 @@ extension TreeNode {
             index += 1
         }
         return (index, start, bytes)
+    }
+
+    /// Finds the last child whose ``Branch/word`` is at most `word`, or the first child if there is none.
+    @inline(__always)
+    func lastBranch(upTo word: UInt64) -> Int {
+        let branches = branches
+        var (index, count): (Int, Int) = (0, branches.count)
+        while count > 1 {
+            let half: Int = count &>> 1
+            index &+= branches[index &+ half].word <= word ? half : 0
+            count &-= half
+        }
+        return index
     }
 
     /// Finds the last child whose first element sorts before `key`, or the first child if there is none.

@@ -110,7 +110,7 @@ package enum StoreFeature: Sendable {
     case independentCommands
     /// Every limit of kvd undoes the script or transaction that meets it, and a prepared transaction always commits.
     case atomicLimits
-    /// Faster algorithms change the steps of HyperLogLog and geospatial commands, `ZINTERCARD` and `DUMP`.
+    /// Faster algorithms change the steps of HyperLogLog and geospatial commands, `SORT`, `ZINTERCARD` and `DUMP`.
     case revisedSteps
     /// Swapping databases gives their keys new revisions.
     case swapRevisions

@@ -118,6 +118,8 @@ package struct LongReadOptions: Sendable {
     package var sliceSteps: Int = 64
     /// The most steps of a read before it counts as long.
     package var firstSteps: Int = 1024
+    /// Further steps that the reads of a batch share, if they expect to finish with them. Such steps take far less than a microsecond.
+    package var spareSteps: Int = 32 << 10
     /// How many reads run beside writes. Further ones wait.
     package var maximumCount: Int = 256
     /// The least time between two iterations with slices. Work takes no time in the simulator, so it sets this.

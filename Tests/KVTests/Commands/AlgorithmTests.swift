@@ -79,6 +79,89 @@ import Testing
         #expect(try !bounds.mayContain(GeoPoint(longitude: 180, latitude: 1)))
     }
 
+    @Test(arguments: [false, true]) func `for distances, also on the edge of an area`(
+        roundsAsRedis: Bool
+    ) throws {
+        var random = SplitMix64(seed: 6)
+        func draw(_ most: Double) -> Double { .random(in: -most...most, using: &random) }
+        for number in 0..<testSize(quick: 2000, full: 400_000) {
+            let scale = Double(sign: .plus, exponent: -number % 29, significand: 1)
+            let origin = try GeoPoint(
+                longitude: number % 3 == 0 ? 180 : draw(180), latitude: draw(85))
+            let longitude = origin.longitude + (number % 7 == 0 ? 0 : draw(180) * scale)
+            let latitude = origin.latitude + (number % 11 == 0 ? 0 : draw(170) * scale)
+            let point = try GeoPoint(
+                longitude: longitude.remainder(dividingBy: 360),
+                latitude: min(85, max(-85, latitude)))
+            let ruler = GeoRuler(from: origin, roundsAsRedis: roundsAsRedis)
+            let (estimate, exact) = (ruler.estimate(to: point), ruler.distance(to: point))
+            #expect(abs(estimate.value - exact) <= exact * GeoRuler.Estimate.tolerance / 16)
+            #expect(
+                estimate.isAtMost(exact) { exact } && !estimate.isAtMost(exact.nextDown) { exact })
+            let across = point.distance(along: origin.longitude)
+            #expect(ruler.isAcross(point, atMost: across))
+            #expect(!ruler.isAcross(point, atMost: across.nextDown))
+            // In this unit, the distance is halfway between two texts.
+            let unit = max(exact, 1) / 1.00005
+            #expect(
+                ruler.reply(for: point, estimate, in: unit)
+                    == .bytes(GeoPoint.text(exact / unit, places: 4)))
+        }
+    }
+
+    @Test(arguments: ["ASC", "DESC"]) func `for the order of places at almost equal distances`(
+        order: String
+    ) throws {
+        let offsets = [-0.3, -0.2, -0.1, 0.1, 0.2, 0.3]
+        let places = offsets.flatMap { x in offsets.map { y in (x, y, "\(y),\(x)") } }
+        try kv.run(
+            "GEOADD k "
+                + places.map { "\($0) \($1) \($2) \($0) \($1) twin\($2)" }.joined(separator: " "))
+        let search = "k FROMLONLAT 0 0 BYRADIUS 40 km"
+        try kv.run("GEOSEARCHSTORE exact \(search) STOREDIST")
+        let all = try kv.ask("ZRANGE exact 0 -1" + (order == "DESC" ? " REV" : ""))
+        #expect(try kv.ask("GEOSEARCH \(search) \(order)") == all)
+        guard case .array(let names) = all, names.count > 50 else {
+            throw KVError("too few places")
+        }
+        for count in [1, 7, 12] {
+            #expect(
+                try kv.ask("GEOSEARCH \(search) \(order) COUNT \(count)")
+                    == .array(Array(names.prefix(count))))
+        }
+    }
+
+    @Test(arguments: ["", "DESC", "ALPHA", "BY w* ALPHA DESC", "BY w*"])
+    func `for the first few results of SORT`(options: String) throws {
+        try kv.run("RPUSH k " + (0..<80).map { "\($0 * 37 % 53)" }.joined(separator: " "))
+        try kv.run("MSET " + (0..<40).map { "w\($0) \($0 % 7)" }.joined(separator: " "))
+        guard case .array(let all) = try kv.ask("SORT_RO k \(options)"), all.count == 80 else {
+            throw KVError("no list")
+        }
+        for (offset, count) in [(0, 0), (0, 1), (0, 10), (13, 7), (5, 0)] {
+            let line = "SORT_RO k \(options) LIMIT \(offset) \(count)"
+            let expected = KVReply.array(Array(all[offset..<offset + count]))
+            #expect(try kv.ask(line) == expected)
+            #expect(kv.apply(try KVCommand(line.words), steps: 3) == expected)
+        }
+    }
+
+    @Test(arguments: [3, 40, 1500]) func `for finding the blocks of a Bloom filter`(items: Int)
+        throws
+    {
+        try kv.run("BF.RESERVE k 0.01 40000")
+        try kv.run("BF.MADD k " + (0..<items / 3).map { "\($0)" }.joined(separator: " "))
+        let blocks = try "k".bytes.withView { key in
+            Result { try kv.store.databases.first.elements(of: Key(key), .bloom) }
+        }.get()
+        for number in 1...500 {
+            let (quick, plain) = (
+                BloomBlock.bytes(number, in: blocks), BloomBlock.find(number, in: blocks)
+            )
+            #expect(quick?.bytes == plain.bytes?.bytes, "block \(number)")
+        }
+    }
+
     @Test(arguments: [1, 7, Int.max]) func `for a stable sort in slices`(slice: Int) {
         var random = SplitMix64(seed: 4)
         for count in [0, 1, 2, 3, 8, 33, 100] {
@@ -107,7 +190,7 @@ import Testing
         }.map(\.1)
         var cursor = MemberCursor()
         for (name, isMember) in inOrder + inOrder.flatMap({ [$0, $0] }).prefix(600) + names {
-            let isFound = name.withView { cursor.find($0, in: set) != nil }
+            let isFound = name.withView { cursor.find(ElementKey($0), in: set) != nil }
             #expect(isFound == isMember)
         }
     }
@@ -173,6 +256,7 @@ import Testing
         kv.version = version
         try kv.run("PFADD h a")
         try kv.run("GEOADD g 1 1 a")
+        try kv.run("RPUSH l 1 2 3 4")
         #expect(
             kv.apply(
                 try KVCommand(["EVAL", "redis.call(unpack(ARGV))", "0"].map(\.bytes) + line.words)
@@ -185,8 +269,9 @@ import Testing
         ("PFADD h b c", (192 - 4) * 160), ("PFADD h", 0), ("PFMERGE new h", (1024 - 16) * 160),
         ("PFCOUNT h", (1024 - 256) * 8), ("GEOSEARCH g FROMMEMBER a BYRADIUS 1 km", (80 - 16) * 8),
         ("GEOSEARCHSTORE new g FROMMEMBER a BYRADIUS 1 km", (80 - 2) * 160),
+        ("PFCOUNT missing", 0), ("SORT_RO l LIMIT 0 1", 2 * 4 * 8), ("SORT_RO l LIMIT 0 2", 0),
     ])
-    func `for HyperLogLogs and geospatial searches`(line: String, saved: Int) throws {
+    func `for HyperLogLogs, geospatial searches and SORT`(line: String, saved: Int) throws {
         let before = try steps(of: line, in: StoreFeature.release4Commands.version)
         #expect(try before - steps(of: line, in: StoreFeature.revisedSteps.version) == saved)
     }

@@ -166,6 +166,26 @@ private struct PlainLog {
         #expect(try kv.ask("GET k") == .bytes(model.bytes))
     }
 
+    @Test func `and a count is never that of another database`() throws {
+        // These eight bytes make the digest ignore the eight that follow them.
+        let mask = (0..<8).map {
+            UInt8(truncatingIfNeeded: (17 &* 0xA076_1D64_78BD_642F as UInt64) >> (8 * $0))
+        }
+        let values = [0, 1].map { (byte: UInt8) in
+            HyperLogLog.denseHeader + mask + Array(repeating: byte, count: 8)
+                + Array(repeating: 0, count: HyperLogLog.denseBytes - 32)
+        }
+        #expect(values[0].withView { ValueDigest($0) } == values[1].withView { ValueDigest($0) })
+        kv.countsEntries = false
+        for (database, value) in values.enumerated() {
+            _ = kv.apply(try KVCommand("SET k".words + [value], database: UInt8(database)))
+        }
+        let counts = try [0, 1].map { try KVCommand("PFCOUNT k".words, database: $0) }
+        let expected = counts.map { kv.apply($0) }
+        #expect(expected[0] != expected[1])
+        #expect(counts.map { kv.store.answer($0) } == expected)
+    }
+
     @Test func `and a count is never that of an earlier value`() throws {
         kv.countsEntries = false
         for count in 1...3 {

@@ -17,7 +17,7 @@ struct LongReadScene {
     init(_ change: (inout GatewayOptions) -> Void = { _ in }) {
         harness = GatewayHarness { options in
             (options.longReads.firstSteps, options.longReads.sliceSteps) = (2, 2)
-            options.longReads.iterationSteps = 2
+            (options.longReads.iterationSteps, options.longReads.spareSteps) = (2, 0)
             change(&options)
         }
         (reader, writer) = (harness.connect(), harness.connect())

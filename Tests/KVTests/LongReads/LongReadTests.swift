@@ -100,6 +100,23 @@ struct `Long reads beside writes` {
         #expect(scene.reader.call() == ":100" && other.answer == ":101")
     }
 
+    @Test(arguments: [
+        "SUNION large small", "ZINTERCARD 2 large large", "SORT_RO list ALPHA",
+        "GEOSEARCH geo FROMMEMBER a BYRADIUS 1 m", "BF.MEXISTS bloom a b c",
+    ])
+    func `are not needed while the spare steps of a batch last`(line: String) {
+        let scene: LongReadScene = LongReadScene { $0.longReads.spareSteps = 2000 }
+        scene.write(["GEOADD geo 1 1 a 1 1 b", "BF.MADD bloom a b c"])
+        let expected: String = scene.writer.call(line)
+        scene.reader.ask(line)
+        scene.step()
+        #expect(scene.reader.answer == expected)
+        scene.begin(Array(repeating: line, count: 250))
+        scene.harness.run()
+        #expect(
+            scene.reader.answer == Array(repeating: expected, count: 250).joined(separator: "|"))
+    }
+
     @Test func `end when their client leaves`() {
         let scene: LongReadScene = LongReadScene()
         scene.begin(["SUNION large small"])

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Loops over bitmaps and HyperLogLog registers with the processor's widest instructions. Every variant has the same result.
+// Loops over bitmaps, HyperLogLog registers and hashed strings with the processor's widest instructions. Every variant has the same result.
 #ifndef CBITMAPS_H
 #define CBITMAPS_H
 
@@ -30,6 +30,7 @@
 typedef uint8_t cbitmaps_half __attribute__((vector_size(16), aligned(1), may_alias));
 typedef uint8_t cbitmaps_bytes __attribute__((vector_size(32), aligned(1), may_alias));
 typedef uint32_t cbitmaps_words __attribute__((vector_size(32)));
+typedef uint64_t cbitmaps_lanes __attribute__((vector_size(32), aligned(1), may_alias));
 
 CBITMAPS_LOOP long cbitmaps_count_loop(const uint8_t *_Nonnull bytes, long count) {
     typedef uint64_t Word __attribute__((aligned(1), may_alias));
@@ -78,5 +79,46 @@ CBITMAPS_LOOP void cbitmaps_pack_registers_loop(uint8_t *_Nonnull packed, const 
 /// Stores `count` bytes as registers of six bits, least significant bits first. `count` is a multiple of 32.
 CBITMAPS_DEFINE(void, pack_registers, (void *_Nonnull packed, const void *_Nonnull registers, long count),
                 (packed, registers, count))
+
+CBITMAPS_LOOP void cbitmaps_tally_registers_loop(long *_Nonnull tallies, const uint8_t *_Nonnull registers, long count) {
+    for (; count >= 1024; count -= 1024, registers += 1024) {
+        const cbitmaps_bytes *part = (const cbitmaps_bytes *)registers;
+        // High values are rare, so a few passes find all registers.
+        for (long value = 0, left = 1024; left > 0 && value < 64; value++) {
+            cbitmaps_bytes matches = {0};
+            for (int index = 0; index < 32; index++) matches -= (cbitmaps_bytes)(part[index] == (uint8_t)value);
+            cbitmaps_lanes lanes = (cbitmaps_lanes)matches;
+            uint64_t sum = lanes[0] + lanes[1] + lanes[2] + lanes[3];
+            sum = ((sum & 0x00FF00FF00FF00FF) + (sum >> 8 & 0x00FF00FF00FF00FF)) * 0x0001000100010001 >> 48;
+            tallies[value] += (long)sum;
+            left -= (long)sum;
+        }
+    }
+}
+
+/// Adds to each of 64 tallies the number of bytes that equal its index. `count` is a multiple of 1024.
+CBITMAPS_DEFINE(void, tally_registers, (void *_Nonnull tallies, const void *_Nonnull registers, long count),
+                (tallies, registers, count))
+
+CBITMAPS_LOOP void cbitmaps_accumulate_stripes_loop(cbitmaps_lanes *_Nonnull lanes, const uint8_t *_Nonnull input,
+                                                    const uint8_t *_Nonnull secret, long count) {
+    cbitmaps_lanes sums[2] = {lanes[0], lanes[1]}, plain[2] = {{0}, {0}};
+    for (; count > 0; count--, input += 64, secret += 8) {
+        for (int half = 0; half < 2; half++) {
+            cbitmaps_lanes words = ((const cbitmaps_lanes *)input)[half];
+            cbitmaps_lanes keyed = words ^ ((const cbitmaps_lanes *)secret)[half];
+            sums[half] += (keyed & 0xFFFFFFFF) * (keyed >> 32);
+            plain[half] += words;
+        }
+    }
+    for (int half = 0; half < 2; half++) {
+        lanes[half] = sums[half] + __builtin_shufflevector(plain[half], plain[half], 1, 0, 3, 2);
+    }
+}
+
+/// Adds `count` stripes of 64 bytes to the eight accumulators of XXH3. Each stripe's secret begins 8 bytes after the previous one's.
+CBITMAPS_DEFINE(void, accumulate_stripes,
+                (void *_Nonnull lanes, const void *_Nonnull input, const void *_Nonnull secret, long count),
+                (lanes, input, secret, count))
 
 #endif

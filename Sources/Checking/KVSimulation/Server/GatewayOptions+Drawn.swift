@@ -42,6 +42,7 @@ extension LongReadOptions {
     /// Makes reads of a few elements long.
     mutating func shorten(_ random: inout SplitMix64) {
         (firstSteps, sliceSteps) = (random.one(of: [1, 4, 16]), random.one(of: [1, 3, 8]))
+        spareSteps = firstSteps / 16 * 32
         iterationSteps = random.one(of: [8, 24])
         maximumCount = random.one(of: [1, maximumCount, maximumCount])
     }

@@ -8,6 +8,9 @@ enum BloomBlock {
     /// Eight elements fill a page. Setting a bit copies and hashes one block.
     static var byteCount: Int { 120 }
 
+    /// A block with its name and two lengths.
+    private static var elementBytes: Int { 6 + byteCount }
+
     static func number(holding offset: Int) -> Int { offset / byteCount + 1 }
 
     /// nil for a ``Placeholder``.
@@ -26,6 +29,27 @@ enum BloomBlock {
     static func find(_ number: Int, in elements: Elements) -> (place: Int, bytes: ByteView?) {
         let (place, found): (Int, Element?) = withKey(number, elements.search)
         return (place, found.flatMap { $0.value.count == byteCount ? $0.value : nil })
+    }
+
+    /// The bytes of a block, unless it is not stored. It is faster than ``find(_:in:)``, because it counts no elements.
+    @inline(__always)
+    static func bytes(_ number: Int, in elements: Elements) -> ByteView? {
+        assert(WorkProbe.note())
+        let word: UInt64 = UInt64(truncatingIfNeeded: number) << 32
+        let page: ByteView = elements.findPage(prefetches: false) { $0.lastBranch(upTo: word) }
+        guard page.count >= elementBytes else { return nil }
+        // All elements but the header have the same size.
+        let start: Int = page.load(UInt32.self, at: 1) == 0 ? page.endOfElement(at: 0, .bloom) : 0
+        let count: Int = (page.count - start) / elementBytes
+        func name(_ index: Int) -> Int {
+            Int(page.load(UInt32.self, at: start &+ index &* elementBytes &+ 1).byteSwapped)
+        }
+        guard count > 0, name(0) <= number else { return nil }
+        // The block has this index unless earlier ones are missing.
+        var index: Int = min(number - name(0), count - 1)
+        while name(index) > number { index -= 1 }
+        guard name(index) == number else { return nil }
+        return page.view(at: start &+ index &* elementBytes &+ 6, count: byteCount)
     }
 
     /// Returns the indexes of the stored blocks that overlap a range of the filter's bytes.
@@ -75,7 +99,7 @@ enum BloomBlock {
         _ number: Int, _ old: (place: Int, bytes: ByteView?), in tree: PackedTree,
         _ body: (UnsafeMutableRawBufferPointer) -> Bool
     ) {
-        unsafe withUnsafeTemporaryAllocation(byteCount: 6 + byteCount, alignment: 1) { element in
+        unsafe withUnsafeTemporaryAllocation(byteCount: elementBytes, alignment: 1) { element in
             unsafe (element[0], element[5]) = (4, UInt8(byteCount))
             unsafe element.storeBytes(
                 of: UInt32(truncatingIfNeeded: number).bigEndian, toByteOffset: 1, as: UInt32.self)

@@ -90,7 +90,7 @@ struct BloomFilter {
             for hash in 0..<current.hashCount {
                 let (block, byte, mask): (Int, Int, UInt8) = current.bit(hash, of: item)
                 lookups += 1
-                if (BloomBlock.find(block, in: elements).bytes?[byte] ?? 0) & mask != 0 { continue }
+                if (BloomBlock.bytes(block, in: elements)?[byte] ?? 0) & mask != 0 { continue }
                 hasAll = false
                 // A probe that has met a cold block goes on, so that the blocks are loaded together.
                 if elements.isCertain { break }

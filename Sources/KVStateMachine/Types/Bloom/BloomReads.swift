@@ -23,10 +23,12 @@ enum BloomReads: CommandFamily {
             check: { .elements($0.count) }
         ) { keyspace, call throws(KVError) in
             let elements: Elements? = try? keyspace.elements(of: call.key(), .bloom)
+            var mostLookups: Int = .max
             if let elements, let header = try? BloomFilter(elements).header() {
                 keyspace.charge(elements: header.layers.count)
                 let count: Int = call.count
                 try BloomCost.checkLookup(of: count, in: header)
+                mostLookups = count * header.layers.reduce(1) { $0 + Int($1.hashCount) }
                 if keyspace.hasColdValues,
                     BloomBatch.suits(call, count: count, header, in: keyspace)
                 {
@@ -34,7 +36,8 @@ enum BloomReads: CommandFamily {
                     return lookUp(batch, in: elements, keyspace)
                 }
             }
-            return lookUp(call, in: elements ?? Elements(.bloom, page: .empty), keyspace)
+            return lookUp(
+                call, in: elements ?? Elements(.bloom, page: .empty), mostLookups, keyspace)
         },
         .read(
             716, "bf.card", 2, .fast, .bloom, since: "2.4.4",
@@ -69,7 +72,8 @@ enum BloomReads: CommandFamily {
     ]
 
     private static func lookUp(
-        _ call: CommandCall, in elements: Elements, _ keyspace: borrowing Keyspace
+        _ call: CommandCall, in elements: Elements, _ mostLookups: Int,
+        _ keyspace: borrowing Keyspace
     ) -> KVAnswer {
         var items: KeptArguments = KeptArguments(call)
         var replies: [KVReply] = []
@@ -85,7 +89,10 @@ enum BloomReads: CommandFamily {
             }
             return lookups
         }
-        return .inParts(in: keyspace, firstSteps: elements.firstSliceSteps(for: call)) { _, steps in
+        return .inParts(
+            in: keyspace, firstSteps: elements.firstSliceSteps(for: call),
+            expectedSteps: mostLookups
+        ) { _, steps in
             steps -= take(&items, steps) { replies.append(.boolean($0)) }
             return items.isEmpty ? .reply(.array(replies)) : nil
         } isReady: { keyspace, steps in

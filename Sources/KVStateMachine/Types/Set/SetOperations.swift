@@ -91,14 +91,15 @@ extension CommandCall {
     /// Takes `numkeys` and that many keys.
     /// - Parameter error: The error to throw if there are fewer keys.
     mutating func countedKeys(
-        orElse error: KVError = KVError("ERR Number of keys can't be greater than number of args")
+        orElse error: @autoclosure () -> KVError = KVError(
+            "ERR Number of keys can't be greater than number of args")
     ) throws(KVError) -> [Key] {
         guard let number = IntegerText.parse(next()), number > 0 else {
             throw KVError("ERR numkeys should be greater than 0")
         }
         var keys: [Key] = []
         while keys.count < number {
-            guard !isEmpty else { throw error }
+            guard !isEmpty else { throw error() }
             keys.append(key())
         }
         return keys

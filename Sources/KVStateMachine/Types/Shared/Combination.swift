@@ -27,31 +27,24 @@ struct Combination {
     /// One input and its weight. The members of a plain set all have the score 1.
     struct Input {
         let elements: Elements
-        var weight = 1.0
+        /// The number of members, which a small collection does not store.
+        let count: Int
+        let weight: Double
         /// False if every member counts as having the score 1.
-        var usesScores = true
+        let usesScores: Bool
+
+        init(elements: Elements, weight: Double = 1, usesScores: Bool = true) {
+            (self.elements, count) = (elements, elements.count)
+            (self.weight, self.usesScores) = (weight, usesScores)
+        }
 
         fileprivate func score(of element: Element) -> Double {
             Aggregate.number(
                 weight * (elements.type == .sortedSet && usesScores ? element.score : 1))
         }
 
-        /// - Returns: NaN for infinity times 0.
-        fileprivate func score(of member: ByteView, _ cursor: inout MemberCursor) -> Double? {
-            if elements.type == .set {
-                return cursor.find(member, in: elements) == nil ? nil : Aggregate.number(weight)
-            }
-            let score: Double?
-            if let index = elements.byHash {
-                score = cursor.find(member, in: index)?.score
-            } else {
-                score = elements.score(of: member)
-            }
-            return score.map { usesScores ? weight * $0 : weight }
-        }
-
         /// About how many steps it takes to look up each of its members once.
-        fileprivate var steps: Int { elements.count + elements.byteCount / Semantics.bytesPerStep }
+        fileprivate var steps: Int { count + elements.byteCount / Semantics.bytesPerStep }
     }
 
     private enum Method {
@@ -78,6 +71,12 @@ struct Combination {
     private var pending: PendingScores?
     /// An upper bound on the members of the result, until the first slice creates ``pending``.
     private var expectedCount: Int?
+    /// It is flushed at the end of each slice.
+    private var appender: ElementAppender = ElementAppender()
+    /// False if the result is only read in order.
+    private let needsIndex: Bool
+    /// The most steps that short members take.
+    private let expectedSteps: Int
 
     private let operation: Operation
     private let aggregate: Aggregate
@@ -105,21 +104,19 @@ struct Combination {
         _ aggregate: Aggregate = .sum,
         for call: CommandCall, _ semantics: Semantics, in allocator: SlabAllocator
     ) throws(KVError) {
-        guard inputs.reduce(0, { $0 + $1.elements.count }) <= Self.mostMembers else {
+        guard inputs.reduce(0, { $0 + $1.count }) <= Self.mostMembers else {
             throw .tooManyMembers
         }
         var inputs = inputs
         if type == .sortedSet, operation != .difference, call.semantics.has(.boundaryFixes) {
             // Redis aggregates from the smallest input to the largest. Rounding and sums of infinities depend on the order.
-            let counts: [Int] = inputs.map(\.elements.count)
-            inputs = inputs.indices.sorted { (counts[$0], $0) < (counts[$1], $1) }.map {
-                inputs[$0]
-            }
+            inputs.sort { $0.count < $1.count }
         }
         if operation == .intersection {
-            let least = inputs.indices.min { inputs[$0].elements.count < inputs[$1].elements.count }
+            let least = inputs.indices.min { inputs[$0].count < inputs[$1].count }
             inputs.swapAt(0, least ?? 0)
-        } else if semantics.has(.boundedWork) {
+        } else if semantics.has(.boundedWork), inputs.dropFirst().contains(where: { $0.count == 0 })
+        {
             inputs = [inputs[0]] + inputs.dropFirst().filter { !$0.elements.isEmpty }
         }
         let (all, lookups) = (inputs.reduce(0) { $0 + $1.steps }, inputs[0].steps * inputs.count)
@@ -139,6 +136,9 @@ struct Combination {
         if type == .sortedSet, method != .subtract {
             expectedCount = method == .merge ? all : inputs[0].steps
         }
+        needsIndex = call.command.kind != .read
+        // Adding a member to a tree takes several times as long as other steps.
+        expectedSteps = method == .filter ? 2 * inputs[0].steps * inputs.count : 4 * all
         changeWeight = call.command.kind == .read && call.isLogged ? 8 : 1
         (self.operation, self.aggregate) = (operation, aggregate)
         (self.inputs, self.semantics) = (inputs, semantics)
@@ -173,27 +173,31 @@ struct Combination {
             // In the order of their hashes, each lookup in another input continues from the previous one.
             let isByHash: Bool = method == .filter && semantics.has(.revisedSteps)
             let members: Elements = (isByHash ? input.elements.byHash : nil) ?? input.elements
+            let isHashed: Bool = members.type.layout != .scores
             if isTrial { members.require(place..<place + steps + 1, from: .first, steps: steps) }
             members.visit(place..<Int.max) { member in
-                guard steps > 0, !isFull, take(member, of: input, &cursors, &steps) else {
+                guard steps > 0, !isFull, take(member, isHashed, of: input, &cursors, &steps) else {
                     return false
                 }
                 (place, probe) = (place + 1, 1)
                 return true
             }
+            appender.flush(to: result)
             if isFull { return true }
             guard steps > 0 else { return false }
             (source, place) = (source + 1, 0)
         }
-        if !isTrial { pending.take()?.move(to: result) }
+        if !isTrial { pending.take()?.move(to: result, withIndex: needsIndex) }
         return true
     }
 
     private var isFull: Bool { semantics.has(.boundedWork) && tally ?? 0 >= limit }
 
+    /// - Parameter isHashed: Whether the element stores the hash of its name.
     /// - Returns: False if the steps ran out before the member was done.
     private mutating func take(
-        _ member: Element, of input: Input, _ cursors: inout Cursors, _ steps: inout Int
+        _ member: Element, _ isHashed: Bool, of input: Input, _ cursors: inout Cursors,
+        _ steps: inout Int
     ) -> Bool {
         let name = member.name
         let price = semantics.lacks(.boundedWork) ? 0 : 1 + semantics.steps(forBytes: name.count)
@@ -206,7 +210,8 @@ struct Combination {
             steps -= price
             let slot: Int = min(probe, cursors.count) - 1
             if probe >= cursors.count { cursors[slot] = MemberCursor() }
-            let other = inputs[probe].score(of: name, &cursors[slot])
+            let key: ElementKey = isHashed ? ElementKey(hashed: member) : ElementKey(name)
+            let other: Double? = self.score(of: key, in: probe, &cursors[slot])
             guard (other != nil) == (operation == .intersection) else { return true }
             if let other {
                 score = aggregate.combine(
@@ -218,20 +223,37 @@ struct Combination {
         if let count = tally {
             tally = count + 1
         } else if result.type == .set {
-            change(name)
+            change(member)
         } else {
             changeScore(of: name)
         }
         return true
     }
 
+    /// A member's weighted score in an input. It does not copy the input, which would take as long as the lookup.
+    /// - Returns: NaN for infinity times 0.
+    @inline(__always)
+    private func score(of key: ElementKey, in index: Int, _ cursor: inout MemberCursor) -> Double? {
+        let weight: Double = inputs[index].weight
+        if inputs[index].elements.type == .set {
+            let found: Element? = cursor.find(key, in: inputs[index].elements)
+            return found == nil ? nil : Aggregate.number(weight)
+        }
+        let found: Double? =
+            inputs[index].elements.secondary == nil
+            ? inputs[index].elements.score(of: key.name)
+            : cursor.find(key, in: inputs[index].elements.byHash ?? inputs[index].elements)?.score
+        return found.map { inputs[index].usesScores ? weight * $0 : weight }
+    }
+
     /// Adds a member to a result that is a set, or removes it.
-    private func change(_ name: ByteView) {
+    private mutating func change(_ member: Element) {
+        let name: ByteView = member.name
         if isTrial {
             _ = result.elements.find(name)
         } else if source == 0 {
-            // The members of a set come in the order that the result needs.
-            ElementKey(name).withElement(.set, for: result) { result.insert($0, at: result.count) }
+            // The members of a set come in the order and the encoding that the result needs.
+            appender.append(member.bytes, to: result)
         } else if method == .subtract {
             result.remove(name)
         } else {
@@ -239,7 +261,7 @@ struct Combination {
         }
     }
 
-    /// The same for a sorted set.
+    /// Adds a member to a result that is a sorted set, or removes it.
     private mutating func changeScore(of name: ByteView) {
         let (aggregate, score): (Aggregate, Double) = (aggregate, score)
         func combined(_ old: Double?) -> Double {
@@ -247,7 +269,7 @@ struct Combination {
         }
         if isTrial { return result.elements.probeMember(name, newScore: combined) }
         if pending?.update(name, combined) == true { return }
-        pending.take()?.move(to: result)
+        pending.take()?.move(to: result, withIndex: true)
         if method == .subtract, source > 0 {
             result.remove(name)
         } else {
@@ -284,7 +306,10 @@ struct Combination {
         -> KVAnswer
     {
         var combination = self
-        return .inParts(in: keyspace, firstSteps: firstSteps) { keyspace, steps in
+        // The first slice on frozen keys is very short, and must not decide the size of `pending`.
+        let length: Int? = keyspace.lookups.frozen == nil ? firstSteps : 0
+        return .inParts(in: keyspace, firstSteps: length, expectedSteps: expectedSteps) {
+            keyspace, steps in
             if keyspace.isTiered, keyspace.allocator.cache?.probe.isActive == true {
                 combination.probeSlice(steps)
                 return .reply(.null)

@@ -168,11 +168,13 @@ extension CommandCall {
     }
 
     /// Takes the next argument, which is a floating-point number, infinity included.
-    mutating func double(orElse error: KVError = .notAFloat) throws(KVError) -> Double {
+    mutating func double(orElse error: @autoclosure () -> KVError = .notAFloat) throws(KVError)
+        -> Double
+    {
         let text: ByteView = next()
-        guard let number = text.double else { throw error }
+        guard let number = text.double else { throw error() }
         // Reject a nonzero number that underflows to zero as a `Double`.
-        if number == 0, semantics.has(.redis8Replies), text.hasNonzeroMantissa { throw error }
+        if number == 0, semantics.has(.redis8Replies), text.hasNonzeroMantissa { throw error() }
         return number
     }
 }

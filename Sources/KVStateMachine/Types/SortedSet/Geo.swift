@@ -56,8 +56,9 @@ enum GeoCommands: CommandFamily {
             let unit = call.isEmpty ? 1 : try call.geoUnit()
             guard call.isEmpty else { throw .syntax }
             guard let one, let other else { return .reply(.null) }
-            let distance = GeoPoint(score: one).distance(to: GeoPoint(score: other))
-            return .reply(.distance(distance / unit))
+            let ruler: GeoRuler = GeoRuler(from: GeoPoint(score: one), roundsAsRedis: false)
+            let end: GeoPoint = GeoPoint(score: other)
+            return .reply(ruler.reply(for: end, ruler.estimate(to: end), in: unit))
         }.inCategory(.geo),
         search(
             224, "geosearch", -7, "6.2.0", .search,
@@ -154,6 +155,7 @@ enum GeoCommands: CommandFamily {
         ) { keyspace, call throws(KVError) in
             let members = try keyspace.elements(of: call.key(), .sortedSet)
             var answers: [KVAnswer] = []
+            answers.reserveCapacity(call.count)
             while !call.isEmpty {
                 let score = members.score(of: call.next())
                 answers.append(.reply(score.map { reply(GeoPoint(score: $0)) } ?? missing))
@@ -180,14 +182,15 @@ enum GeoCommands: CommandFamily {
             let semantics = keyspace.semantics(of: call)
             var found = try PlacesFound(search, members, for: call, in: keyspace)
             var replies: [KVReply] = []
-            return .inParts(in: keyspace) { _, steps in
+            return .inParts(in: keyspace, expectedSteps: found.expectedSteps) { _, steps in
                 guard found.proceed(&steps) else { return nil }
+                replies.reserveCapacity(min(found.result.count, 1024))
                 for place in found.result.dropFirst(replies.count) {
                     if semantics.has(.boundedWork) {
                         guard steps > 0 else { return nil }
                         steps -= 4 + semantics.steps(forBytes: place.name.count)
                     }
-                    replies.append(place.reply(to: search))
+                    replies.append(found.reply(for: place))
                     found.arena?.count(replies[replies.count - 1].valueBytes + 2 * KVReply.overhead)
                 }
                 return .reply(.array(replies))
@@ -208,12 +211,6 @@ extension GeoCommands {
             let search = try? GeoSearch(&rest, .store)
         else { return }
         _ = try? PlacesFound(search, members, for: call, in: keyspace)
-    }
-}
-
-extension KVReply {
-    static func distance(_ distance: Double) -> KVReply {
-        .bytes(GeoPoint.text(distance, places: 4))
     }
 }
 
@@ -242,7 +239,7 @@ private struct StoredPlaces: LongWork {
     }
 
     private func score(of place: PlacesFound.Place) -> Double {
-        found.search.storesDistances ? place.distance / found.search.unit : place.score
+        found.search.storesDistances ? found.distance(to: place) / found.search.unit : place.score
     }
 
     mutating func proceed(_ steps: inout Int, on keyspace: inout Keyspace) -> KVReply? {

@@ -31,7 +31,7 @@ struct GeoPoint {
 
     /// Creates the centre of the cell that a score encodes.
     init(score: Double) {
-        let bits = UInt64(exactly: score.rounded(.towardZero)) ?? 0
+        let bits: UInt64 = score >= 0 && score < 0x1p64 ? UInt64(score) : 0
         latitude = Self.middle(of: Self.everySecond(bits), in: Self.latitudes)
         longitude = Self.middle(of: Self.everySecond(bits >> 1), in: Self.longitudes)
     }
@@ -49,7 +49,8 @@ struct GeoPoint {
             Self.part(latitude, of: -90...90, bits: Self.bits),
             Self.part(longitude, of: Self.longitudes, bits: Self.bits))
         // The 52 bits fill only ten characters, so the eleventh is always "0".
-        return (1...11).map { Self.letters[$0 > 10 ? 0 : Int(hash >> UInt64(52 - 5 * $0) & 31)] }
+        let letters: [UInt8] = Self.letters
+        return (1...11).map { letters[$0 > 10 ? 0 : Int(hash &>> UInt64(52 - 5 * $0) & 31)] }
     }
 
     private static let letters: [UInt8] = Array("0123456789bcdefghjkmnpqrstuvwxyz".utf8)
@@ -129,16 +130,17 @@ struct GeoPoint {
         guard let scaled = Int64(exactly: (number * Double(unit)).rounded(.toNearestOrEven)) else {
             return Array("\(number)".utf8)
         }
-        var text: [UInt8] = []
-        text.reserveCapacity(24)
-        var rest: UInt64 = scaled.magnitude
-        while rest > 0 || text.count <= places {
-            if text.count == places { text.append(UInt8(ascii: ".")) }
-            text.append(UInt8(ascii: "0") + UInt8(rest % 10))
+        var text: InlineArray<24, UInt8> = InlineArray(repeating: UInt8(ascii: "."))
+        var (start, rest): (Int, UInt64) = (text.count, scaled.magnitude)
+        while rest > 0 || text.count - start <= places {
+            start -= text.count - start == places ? 2 : 1
+            text[start] = UInt8(ascii: "0") + UInt8(rest % 10)
             rest /= 10
         }
-        if scaled < 0 { text.append(UInt8(ascii: "-")) }
-        text.reverse()
-        return text
+        if scaled < 0 {
+            start -= 1
+            text[start] = UInt8(ascii: "-")
+        }
+        return unsafe text.span.withUnsafeBytes { unsafe ByteView($0)[start..<$0.count].bytes }
     }
 }

@@ -20,7 +20,7 @@ struct GeoSearch {
 
     let centre: Centre
     private let area: Area
-    private let roundsAsRedis: Bool
+    let roundsAsRedis: Bool
     /// The length of the client's unit in metres.
     let unit: Double
     private(set) var isDescending: Bool?
@@ -111,21 +111,20 @@ struct GeoSearch {
         if case .polygon(let polygon) = area { polygon.vertices.count } else { 0 }
     }
 
-    /// Returns the distance in metres from the centre to a point; nil if the point is outside the area.
-    func distance(from centre: GeoPoint, to place: GeoPoint) -> Double? {
-        var distance: Double {
-            roundsAsRedis ? centre.redisDistance(to: place) : centre.distance(to: place)
-        }
+    /// Returns the distance from the centre to a point; nil if the point is outside the area.
+    @inline(__always)
+    func distance(to place: GeoPoint, by ruler: GeoRuler) -> GeoRuler.Estimate? {
         switch area {
         case .circle(let radius):
-            let found: Double = distance
-            return found <= radius ? found : nil
+            let found: GeoRuler.Estimate = ruler.estimate(to: place)
+            return found.isAtMost(radius) { ruler.distance(to: place) } ? found : nil
         case .box(let width, let height):
-            let up = GeoPoint.radians(abs(place.latitude - centre.latitude)) * GeoPoint.earthRadius
-            let isInside = up <= height / 2 && place.distance(along: centre.longitude) <= width / 2
-            return isInside ? distance : nil
-        case .polygon(let polygon): return polygon.contains(place) ? distance : nil
+            let up: Double =
+                GeoPoint.radians(abs(place.latitude - ruler.origin.latitude)) * GeoPoint.earthRadius
+            guard up <= height / 2, ruler.isAcross(place, atMost: width / 2) else { return nil }
+        case .polygon(let polygon): guard polygon.contains(place) else { return nil }
         }
+        return ruler.estimate(to: place)
     }
 
     func bounds(around centre: GeoPoint) -> GeoBounds {

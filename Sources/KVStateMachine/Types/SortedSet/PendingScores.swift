@@ -59,7 +59,8 @@ final class PendingScores {
     }
 
     /// Fills an empty sorted set. The table must not be used afterwards.
-    func move(to set: PackedTree) {
+    /// - Parameter withIndex: False if the set is neither stored nor changed, and no member is looked up by name.
+    func move(to set: PackedTree, withIndex: Bool) {
         guard !members.isEmpty else { return }
         // Two length bytes and a score.
         let byteCount: Int =
@@ -73,7 +74,7 @@ final class PendingScores {
                 }
             }
             set.replaceRoot(with: builder.finish())
-            guard !set.isSmall else { return }
+            guard withIndex, !set.isSmall else { return }
             builder = TreeBuilder(
                 .nameIndex, byteCount: byteCount + members.count * Element.hashBytes,
                 in: set.allocator)

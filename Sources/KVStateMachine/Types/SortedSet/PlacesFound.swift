@@ -5,21 +5,34 @@ struct PlacesFound {
     struct Place {
         let name: ByteView
         let score: Double
-        let distance: Double
+        let estimate: GeoRuler.Estimate
 
-        func reply(to search: GeoSearch) -> KVReply {
-            let member: KVReply = .bytes(name.bytes)
-            guard search.hasDistances || search.hasScores || search.hasPlaces else { return member }
-            var parts: [KVReply] = []
-            parts.reserveCapacity(4)
-            parts.append(member)
-            if search.hasDistances { parts.append(.distance(distance / search.unit)) }
-            if search.hasScores { parts.append(.integer(Int64(score))) }
-            if search.hasPlaces {
-                let place = GeoPoint(score: score)
-                parts.append(.array([.double(place.longitude), .double(place.latitude)]))
+        var point: GeoPoint { GeoPoint(score: score) }
+    }
+
+    /// Orders places by their exact distances, and then by their names.
+    private struct Order {
+        let ruler: GeoRuler
+        let isDescending: Bool
+        let semantics: Semantics
+
+        @inline(__always)
+        func comes(_ a: Place, before b: Place, _ steps: inout Int) -> Bool {
+            let (one, other): (Place, Place) = isDescending ? (b, a) : (a, b)
+            let isNearer: Bool = one.estimate.most < other.estimate.least
+            if isNearer != (other.estimate.most < one.estimate.least) { return isNearer }
+            return comes(one, beforeClose: other, &steps)
+        }
+
+        @inline(never)
+        private func comes(_ one: Place, beforeClose other: Place, _ steps: inout Int) -> Bool {
+            if one.score != other.score {
+                let first: Double = ruler.distance(to: one.point)
+                let second: Double = ruler.distance(to: other.point)
+                guard first == second else { return first < second }
             }
-            return .array(parts)
+            steps -= semantics.steps(forBytes: min(one.name.count, other.name.count) / 4)
+            return one.name < other.name
         }
     }
 
@@ -27,12 +40,14 @@ struct PlacesFound {
     /// Holds copies of the names of the matches if the store has value files, because the set's pages may be evicted.
     let arena: ScratchArena?
     /// nil if the set is empty.
-    private let area: (centre: GeoPoint, bounds: GeoBounds)?
+    private let area: (ruler: GeoRuler, bounds: GeoBounds)?
     private let members: Elements
     /// The index ranges that are still to be searched. The next range is the last one in the array.
     private var left: [Range<Int>] = []
     private var found = MergeSort<Place>()
     private let isOrdered: Bool
+    /// The number of matches that `found` keeps, if `COUNT` needs only a few.
+    private var keptCount: Int?
     private let semantics: Semantics
 
     /// The steps that are charged for computing one member's distance.
@@ -73,7 +88,9 @@ struct PlacesFound {
             }
             centre = GeoPoint(score: score)
         }
-        area = centre.map { ($0, search.bounds(around: $0)) }
+        area = centre.map {
+            (GeoRuler(from: $0, roundsAsRedis: search.roundsAsRedis), search.bounds(around: $0))
+        }
         guard let area else { return }
         // Many ranges end where the next one begins.
         var last: (score: UInt64, place: Int) = (.max, 0)
@@ -89,7 +106,16 @@ struct PlacesFound {
         let nearby: Int = left.reduce(0) { $0 + $1.count }
         try keyspace.sortLimit.admit(
             search.takesAny ? min(nearby, search.limit ?? .max) : nearby, of: members)
+        if let limit = search.limit, !search.takesAny, limit <= nearby / 4,
+            semantics.has(.revisedSteps)
+        {
+            keptCount = limit
+        }
+        found.items.reserveCapacity(min(keptCount ?? nearby, 128))
     }
+
+    /// The steps that are left if all candidates match, including those for sorting them and for the reply.
+    var expectedSteps: Int { setupSteps + (stepsEach + 14) * left.reduce(0) { $0 + $1.count } }
 
     private var isEnough: Bool { search.takesAny && found.items.count >= search.limit ?? .max }
 
@@ -108,22 +134,18 @@ struct PlacesFound {
     /// - Returns: Whether ``result`` is complete.
     mutating func proceed(_ steps: inout Int) -> Bool {
         (steps, setupSteps) = (steps - setupSteps, 0)
-        guard find(&steps) else { return false }
+        guard let (ruler, bounds) = area else { return true }
+        let order: Order = Order(
+            ruler: ruler, isDescending: search.isDescending ?? false, semantics: semantics)
+        guard find(in: bounds, order, &steps) else { return false }
         guard isOrdered else { return true }
-        let (isDescending, semantics) = (search.isDescending ?? false, semantics)
         // Earlier machine versions do not charge steps for sorting.
         var left = semantics.lacks(.boundedWork) ? .max : steps
         defer { if semantics.has(.boundedWork) { steps = left } }
-        return found.proceed(&left) { a, b, steps in
-            let (one, other) = isDescending ? (b, a) : (a, b)
-            guard one.distance == other.distance else { return one.distance < other.distance }
-            steps -= semantics.steps(forBytes: min(one.name.count, other.name.count) / 4)
-            return one.name < other.name
-        }
+        return found.proceed(&left) { order.comes($0, before: $1, &$2) }
     }
 
-    private mutating func find(_ steps: inout Int) -> Bool {
-        guard let (centre, bounds) = area else { return true }
+    private mutating func find(in bounds: GeoBounds, _ order: Order, _ steps: inout Int) -> Bool {
         while let range = left.popLast(), !isEnough {
             guard !range.isEmpty else { continue }
             guard steps > 0 else {
@@ -133,18 +155,45 @@ struct PlacesFound {
             let end = range.lowerBound + min(range.count, max(1, steps / stepsEach))
             steps -= stepsEach * (end - range.lowerBound)
             members.visit(range.lowerBound..<end) { member in
-                let place = GeoPoint(score: member.score)
-                if bounds.mayContain(place), let distance = search.distance(from: centre, to: place)
-                {
-                    let name: ByteView = arena?.copy(member.name) ?? member.name
-                    found.items.append(Place(name: name, score: member.score, distance: distance))
-                    arena?.count(3 * MemoryLayout<Place>.stride)
+                let point: GeoPoint = GeoPoint(score: member.score)
+                guard bounds.mayContain(point),
+                    let estimate = search.distance(to: point, by: order.ruler)
+                else { return true }
+                let place: Place = Place(
+                    name: arena?.copy(member.name) ?? member.name, score: member.score,
+                    estimate: estimate)
+                if let keptCount {
+                    found.add(place, keeping: keptCount, &steps) {
+                        order.comes($0, before: $1, &$2)
+                    }
+                } else {
+                    found.items.append(place)
                 }
+                arena?.count(3 * MemoryLayout<Place>.stride)
                 return !isEnough
             }
             left.append(end..<range.upperBound)
         }
         return true
+    }
+
+    /// The exact distance of a match, in metres.
+    func distance(to place: Place) -> Double { area?.ruler.distance(to: place.point) ?? 0 }
+
+    func reply(for place: Place) -> KVReply {
+        let member: KVReply = .bytes(place.name.bytes)
+        guard search.hasDistances || search.hasScores || search.hasPlaces else { return member }
+        var parts: [KVReply] = []
+        parts.reserveCapacity(4)
+        parts.append(member)
+        if search.hasDistances, let ruler = area?.ruler {
+            parts.append(ruler.reply(for: place.point, place.estimate, in: search.unit))
+        }
+        if search.hasScores { parts.append(.integer(Int64(place.score))) }
+        if search.hasPlaces {
+            parts.append(.array([.double(place.point.longitude), .double(place.point.latitude)]))
+        }
+        return .array(parts)
     }
 
     /// The matches, in the requested order.

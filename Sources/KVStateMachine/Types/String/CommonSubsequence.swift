@@ -16,15 +16,13 @@ enum SubsequenceCommands: CommandFamily {
                 return .values
             }
         ) { keyspace, call throws(KVError) in
-            let entries: [Entry?] = [
-                keyspace.entry(of: call.key()), keyspace.entry(of: call.key()),
-            ]
-            guard entries.allSatisfy({ $0?.isString ?? true }) else {
+            let first: Entry? = keyspace.entry(of: call.key())
+            let second: Entry? = keyspace.entry(of: call.key())
+            guard first?.isString ?? true, second?.isString ?? true else {
                 throw KVError("ERR The specified keys must contain string values")
             }
             let options = try SubsequenceOptions(&call)
-            let search = try CommonSubsequence(
-                entries[0]?.value ?? .empty, entries[1]?.value ?? .empty)
+            let search = try CommonSubsequence(first?.value ?? .empty, second?.value ?? .empty)
             return .inParts(in: keyspace) { _, steps in
                 search.proceed(&steps) ? .reply(options.reply(for: search)) : nil
             }
@@ -95,8 +93,10 @@ private final class CommonSubsequence {
     private let second: ByteView
     /// The number of words in a row.
     private let width: Int
-    /// For each byte value, the bits of its positions in the second string; empty if it has none.
-    private var masks: [[UInt64]] = Array(repeating: [], count: 256)
+    /// One row for each byte value of the second string, with the bits of its positions.
+    private var masks: [UInt64] = []
+    /// For each byte value, the start of its row in `masks`; -1 if it has none.
+    private var maskStarts: [Int32] = Array(repeating: -1, count: 256)
     private var maskedCount: Int = 0
     /// One row for each byte of the first string.
     private var table: [UInt64] = []
@@ -120,6 +120,9 @@ private final class CommonSubsequence {
             )
         }
         table.reserveCapacity(first.count * width)
+        masks.reserveCapacity(min(256, second.count) * width)
+        matches.reserveCapacity(8)
+        reversedBytes.reserveCapacity(min(first.count, second.count))
     }
 
     /// - Returns: Whether the result is complete.
@@ -144,11 +147,12 @@ private final class CommonSubsequence {
         var steps: Int = 1
         for index in maskedCount..<min(maskedCount + Self.wordsPerStep, second.count) {
             let byte = Int(second[index])
-            if masks[byte].isEmpty {
-                masks[byte] = Array(repeating: 0, count: width)
+            if maskStarts[byte] < 0 {
+                maskStarts[byte] = Int32(masks.count)
+                masks += repeatElement(0, count: width)
                 steps += 1 + width / Self.wordsPerStep
             }
-            masks[byte][index / 64] |= 1 << UInt64(index % 64)
+            masks[Int(maskStarts[byte]) + index / 64] |= 1 << UInt64(index % 64)
             maskedCount += 1
         }
         return steps
@@ -156,11 +160,11 @@ private final class CommonSubsequence {
 
     private func addRow() -> Int {
         let start: Int = table.count
-        let mask: [UInt64] = masks[Int(first[start / width])]
+        let mask: Int = Int(maskStarts[Int(first[start / width])])
         var carry: UInt64 = 0
         for word in 0..<width {
             let above: UInt64 = start == 0 ? .max : table[start - width + word]
-            let matching: UInt64 = mask.isEmpty ? 0 : above & mask[word]
+            let matching: UInt64 = mask < 0 ? 0 : above & masks[mask + word]
             let sum: UInt128 = UInt128(above) + UInt128(matching) + UInt128(carry)
             carry = UInt64(sum >> 64)
             table.append(UInt64(truncatingIfNeeded: sum) | (above & ~matching))

@@ -12,7 +12,7 @@ enum ConditionalStringCommands: CommandFamily {
         ) { keyspace, call throws(KVError) in
             guard let entry = keyspace.entry(of: call.key()) else { return .reply(.null) }
             guard entry.isString else { throw .wrongType }
-            return .reply(.bytes(Array(keyspace.hexDigest(of: entry.value).utf8)))
+            return .reply(.bytes(keyspace.hexDigest(of: entry.value)))
         }.loading(.wholeKeys),
         .write(
             451, "delex", -2, .fast, .string, since: "8.4.0",

@@ -41,11 +41,7 @@ struct HyperLogLogRegisters {
         return encoder.finish() ?? dense
     }
 
-    var histogram: RegisterHistogram {
-        var histogram: RegisterHistogram = RegisterHistogram()
-        forEach { histogram.add($0, times: $1) }
-        return histogram
-    }
+    var histogram: RegisterHistogram { RegisterHistogram(of: values) }
 
     /// Calls `body` with the registers in order: a value, and how many registers have it.
     @inline(__always)

@@ -16,12 +16,9 @@ enum HyperLogLogCommands: CommandFamily {
             "Estimate the number of distinct elements in HyperLogLogs", syntax: "key [key ...]",
             keys: .together, from: .hyperLogLogs
         ) { keyspace, call throws(KVError) in
-            if !call.isLogged, !call.has(2) {
-                let key: Key = call.key()
-                guard let entry = keyspace.entry(of: key) else { return .reply(.integer(0)) }
-                return .reply(.integer(try keyspace.lookups.estimates.estimate(of: entry, key)))
-            }
-            var merged = MergedLogs(call.keys(), stepsEach: 256, keyspace.semantics(of: call))
+            guard call.has(2) else { return .reply(.integer(try count(&call, in: keyspace))) }
+            var merged = MergedLogs(
+                call.keys(), stepsEach: countSteps, keyspace.semantics(of: call))
             return .inParts(in: keyspace) { keyspace, steps in
                 do throws(KVError) {
                     guard try merged.proceed(&steps, in: keyspace) else { return nil }
@@ -47,6 +44,24 @@ enum HyperLogLogCommands: CommandFamily {
         .notifying("pfadd")
         .loading(.strings),
     ]
+
+    /// The steps of `PFCOUNT` for each HyperLogLog.
+    private static var countSteps: Int { 256 }
+
+    /// `PFCOUNT` of one key, which needs no merging.
+    private static func count(_ call: inout CommandCall, in keyspace: borrowing Keyspace)
+        throws(KVError) -> Int64
+    {
+        let key: Key = call.key()
+        guard let entry = keyspace.entry(of: key) else {
+            keyspace.lookups.pass(keyspace.semantics.has(.boundedWork) ? 1 : MergedLogs.legacySteps)
+            return 0
+        }
+        guard call.isLogged else { return try keyspace.lookups.estimates.estimate(of: entry, key) }
+        keyspace.lookups.pass(
+            keyspace.semantics.has(.revisedSteps) ? countSteps : MergedLogs.legacySteps)
+        return try HyperLogLog(of: entry).estimate()
+    }
 }
 
 /// The union of the HyperLogLogs of several keys, computed in slices.
@@ -60,9 +75,12 @@ private struct MergedLogs {
     /// The steps that are charged for merging one HyperLogLog.
     private let stepsEach: Int
 
+    /// The same without ``StoreFeature/revisedSteps``.
+    static var legacySteps: Int { 1024 }
+
     /// - Parameter stepsEach: Higher for a read, because scripts are charged less for the steps of reads.
     init(_ keys: [Key], stepsEach: Int, _ semantics: Semantics) {
-        self.stepsEach = semantics.has(.revisedSteps) ? stepsEach : 1024
+        self.stepsEach = semantics.has(.revisedSteps) ? stepsEach : Self.legacySteps
         self.keys = keys.map(\.bytes.bytes)
         self.semantics = semantics
     }

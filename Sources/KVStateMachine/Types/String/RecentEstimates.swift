@@ -6,7 +6,8 @@
 struct RecentEstimates {
     /// Identifies one state of one key.
     private struct State: Equatable {
-        let key: KeyHash
+        /// Keys of different databases can have the same name, revision and digest, but not the same entry.
+        let address: UInt
         let digest: UInt64
         let revision: UInt32
     }
@@ -19,7 +20,7 @@ struct RecentEstimates {
         let log: HyperLogLog = try HyperLogLog(of: entry)
         if slots.isEmpty { slots = Array(repeating: nil, count: 1 << Self.slotBits) }
         let state: State = State(
-            key: key.hash, digest: entry.stateDigest(key.hash), revision: entry.revision)
+            address: entry.address, digest: entry.stateDigest(key.hash), revision: entry.revision)
         let slot: Int = Int(key.hash.rawValue >> (64 - Self.slotBits))
         if let known = slots[slot], known.state == state { return known.estimate }
         let estimate: Int64 = try log.estimate()

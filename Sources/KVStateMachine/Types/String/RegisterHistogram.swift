@@ -1,8 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import CSwiftRaftBitmaps
+
 /// How many registers of a ``HyperLogLog`` have each value.
 struct RegisterHistogram {
     private var counts: InlineArray<64, Int> = InlineArray(repeating: 0)
+
+    init() {}
+
+    /// - Parameter registers: All registers, with one byte each.
+    init(of registers: [UInt8]) {
+        unsafe withUnsafeMutablePointer(to: &counts) {
+            unsafe cbitmaps_tally_registers($0, registers, registers.count)
+        }
+    }
 
     @inline(__always)
     mutating func add(_ value: UInt8, times count: Int) { counts[Int(value & 63)] &+= count }

@@ -18,7 +18,7 @@ struct ValueCondition {
             guard operand.count == 16 else {
                 throw KVError("ERR must be exactly 16 hexadecimal characters")
             }
-            return (keyspace.hexDigest(of: value) == operand.text.lowercased())
+            return (keyspace.hexDigest(of: value) == Array(operand.text.lowercased().utf8))
                 == (kind == .equalDigest)
         }
     }
@@ -37,9 +37,12 @@ extension CommandCall {
 
 extension Keyspace {
     /// The reply of `DIGEST` for a value: 16 hexadecimal digits.
-    func hexDigest(of value: ByteView) -> String {
+    func hexDigest(of value: ByteView) -> [UInt8] {
         lookups.pass(bytes: value.count)
-        let digits: String = String(XXH3.hash(value), radix: 16)
-        return String(repeating: "0", count: 16 - digits.utf8.count) + digits
+        let hash: UInt64 = XXH3.hash(value)
+        return (0..<16).map { (place: UInt64) -> UInt8 in
+            let digit: UInt8 = UInt8(hash >> (60 - 4 * place) & 15)
+            return digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10
+        }
     }
 }

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import CSwiftRaftBitmaps
+
 /// The 64-bit XXH3 hash with seed 0 and the default secret, as the xxHash specification defines it. `DIGEST` returns it.
 struct XXH3 {
     private let input: ByteView
@@ -77,15 +79,16 @@ struct XXH3 {
             0xC2B2_AE3D, Self.prime1, Self.prime2, Self.prime3, 0x85EB_CA77_C2B2_AE63, 0x85EB_CA77,
             0x27D4_EB2F_1656_67C5, 0x9E37_79B1,
         ]
-        for stripe in 0..<(input.count - 1) / 64 {
-            accumulate(64 * stripe, secretAt: 8 * (stripe % 16), into: &lanes)
-            guard stripe % 16 == 15 else { continue }
+        let (blocks, rest): (Int, Int) = (input.count - 1).quotientAndRemainder(dividingBy: 1024)
+        for block in 0..<blocks {
+            accumulate(16, from: 1024 * block, secretAt: 0, into: &lanes)
             for lane in 0..<8 {
                 let mixed: UInt64 = lanes[lane] ^ (lanes[lane] >> 47) ^ secret.word(128 + 8 * lane)
                 lanes[lane] = mixed &* 0x9E37_79B1
             }
         }
-        accumulate(input.count - 64, secretAt: 121, into: &lanes)
+        accumulate(rest / 64, from: 1024 * blocks, secretAt: 0, into: &lanes)
+        accumulate(1, from: input.count - 64, secretAt: 121, into: &lanes)
         var sum: UInt64 = length &* Self.prime1
         for pair in 0..<4 {
             sum &+= Self.folded(
@@ -97,16 +100,14 @@ struct XXH3 {
 
     @inline(__always)
     private func accumulate(
-        _ offset: Int, secretAt start: Int, into lanes: inout InlineArray<8, UInt64>
+        _ count: Int, from offset: Int, secretAt start: Int,
+        into lanes: inout InlineArray<8, UInt64>
     ) {
-        // Views of a constant length need no further bounds checks.
-        let stripe: ByteView = input.view(at: offset, count: 64)
-        let key: ByteView = secret.view(at: start, count: 64)
-        for lane in 0..<8 {
-            let word: UInt64 = stripe.word(8 * lane)
-            let keyed: UInt64 = word ^ key.word(8 * lane)
-            lanes[lane ^ 1] &+= word
-            lanes[lane] &+= (keyed & 0xFFFF_FFFF) &* (keyed >> 32)
+        guard let stripes = unsafe input.view(at: offset, count: 64 * count).buffer.baseAddress,
+            let key = unsafe secret.view(at: start, count: 56 + 8 * count).buffer.baseAddress
+        else { return }
+        unsafe withUnsafeMutablePointer(to: &lanes) {
+            unsafe cbitmaps_accumulate_stripes($0, stripes, key, count)
         }
     }
 

@@ -84,7 +84,13 @@ extension ReplyWriter {
     }
 
     private func append(_ replies: [KVReply], to out: inout [UInt8]) {
-        for reply in replies { append(nested: reply, to: &out) }
+        for index in replies.indices {
+            if case .bytes(let bytes) = replies[index] {
+                bulk(bytes, to: &out)
+            } else {
+                append(nested: replies[index], to: &out)
+            }
+        }
     }
 
     /// Not inlined, unlike its caller: arrays may contain arrays.

@@ -40,7 +40,8 @@ final class LongReads {
     @inline(__always)
     func limitingFirstSlices<Result>(in store: borrowing KVStore, _ body: () -> Result) -> Result {
         store.lookups.firstSlices = FirstSlices(
-            steps: options.firstSteps, querySteps: options.iterationSteps)
+            steps: options.firstSteps, querySteps: options.iterationSteps,
+            spareSteps: options.spareSteps)
         defer { (store.lookups.firstSlices, member.hasUnloggedWork) = (nil, store.hasUnloggedWork) }
         return body()
     }

@@ -208,8 +208,7 @@ final class WriteAdmission {
 
     /// False if the command has to wait for the client to read, or for the outcome of one of its earlier commands.
     private func mayReply(with bytes: Int, to command: LogCommand, of client: Client) -> Bool {
-        let options = member.options
-        guard client.writes.valueReplies < options.maximumLogReads else { return false }
+        guard client.writes.valueReplies < member.options.maximumLogReads else { return false }
         // The store limits the replies of reads, and a pop returns only what it frees.
         guard
             client.writes.valueReplies < Self.unlimitedReplies || command.id.kind == .read
@@ -219,17 +218,17 @@ final class WriteAdmission {
         let waitingBytes: Int = client.writes.count > 0 ? client.backlog.replyBytes : 0
         guard
             max(client.limitedOutputBytes, waitingBytes - client.backlog.excused.own)
-                < options.maximumOutputBytes
+                < member.options.maximumOutputBytes
         else {
             client.awaitOutput()
             return false
         }
         // A long reply is better created when it can be sent: by a read, after the writes before it.
-        if command.readConsistency != nil, bytes > options.assuredBytes { return false }
+        if command.readConsistency != nil, bytes > member.options.assuredBytes { return false }
         if command.readConsistency != nil, LoggedReads.isRandom(command.id) { return false }
         // A client may exceed the budget with one long reply, but not with a pipeline of them.
         if client.writes.valueReplies > 0,
-            client.reserved.expected + bytes > options.maximumOutputBytes,
+            client.reserved.expected + bytes > member.options.maximumOutputBytes,
             memory.heldBytes + bytes > memory.limit
         {
             return false

@@ -32,7 +32,7 @@ struct CommandTable: Sendable {
         let isContainer: Bool
         /// True if the command is recorded in the audit log.
         let isAudited: Bool
-        /// True for a read that an option turns into a write: see ``RadiusStore``.
+        /// True if an option decides whether it reads or writes: see ``RadiusStore`` and ``SortRouting``.
         let mayStore: Bool
         let wordCounts: ClosedRange<Int>
     }
@@ -48,7 +48,8 @@ struct CommandTable: Sendable {
                 id: id, kind: spec.kind, isNew: id.version(ofWords: .max) > .first,
                 isBlocking: spec.flags.contains(.blocking),
                 isContainer: ContainerCommands.isContainer(id), isAudited: spec.isAudited,
-                mayStore: RadiusStore.applies(to: id), wordCounts: spec.wordCounts)
+                mayStore: RadiusStore.applies(to: id) || SortRouting.applies(to: id),
+                wordCounts: spec.wordCounts)
             guard spec.name.utf8CodeUnitCount <= CommandName.maximumLength else {
                 longer[id.name] = command
                 continue

@@ -98,6 +98,9 @@ enum Dispatcher {
         id.database = connection.database
         connection.info.lastCommand = id
         connection.calls.current = id.place
+        if command.mayStore {
+            id = SortRouting.command(for: id, arguments, on: connection, as: identity)
+        }
         if command.isContainer {
             connection.router?.next.target = .directory
             connection.calls.current = CallObserver.identify(id, arguments).index
@@ -136,7 +139,9 @@ enum Dispatcher {
         as identity: CommandIdentity
     ) -> Step? {
         do throws(KVError) {
-            guard let words = try RadiusStore.rewritten(id, arguments.all(from: 0)) else {
+            guard RadiusStore.applies(to: id), arguments.hasStoreOption,
+                let words = try RadiusStore.rewritten(id, arguments.all(from: 0))
+            else {
                 return nil
             }
             return RequestArguments.with(words) { execute($0, on: connection, as: identity) }
