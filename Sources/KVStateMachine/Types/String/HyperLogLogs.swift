@@ -149,7 +149,8 @@ private struct SeenElements: LongWork {
     /// The steps for reading and writing the value.
     private let valueSteps: Int
 
-    private static var batchSteps: Int { 256 }
+    /// Each batch rewrites the value, so even a short slice takes a few elements.
+    private static var batchSteps: ClosedRange<Int> { 64...256 }
 
     /// Adds the first batch, which also checks the value.
     init(_ call: inout CommandCall, in keyspace: inout Keyspace) throws(KVError) {
@@ -157,11 +158,11 @@ private struct SeenElements: LongWork {
         let log: HyperLogLog? = try keyspace.find(key).map { at throws(KVError) in
             try HyperLogLog(of: at.entry)
         }
-        var steps: Int = 0
+        var steps: Int = Self.batchSteps.upperBound
         let batch: [HyperLogLog.Observation] = Self.takeBatch(from: &call, &steps)
         (self.key, rest) = (key.bytes.bytes, KeptArguments(call))
         let scannedBytes: Int = log.map { $0.isDense ? 0 : $0.code.count } ?? 0
-        owedSteps = -steps
+        owedSteps = Self.batchSteps.upperBound - steps
         valueSteps = keyspace.semantics.has(.revisedSteps) ? 4 + scannedBytes / 256 : 192
         if let log {
             change = try log.change(adding: batch, allowsGroup: rest.isEmpty)
@@ -176,7 +177,8 @@ private struct SeenElements: LongWork {
     {
         var batch: [HyperLogLog.Observation] = []
         var used: Int = 0
-        while used < batchSteps, !call.isEmpty {
+        let limit: Int = min(max(steps, batchSteps.lowerBound), batchSteps.upperBound)
+        while used < limit, !call.isEmpty {
             let element: ByteView = call.next()
             used += 1 + element.count / CommandCall.bytesPerStep
             batch.append(HyperLogLog.Observation(element))
