@@ -313,6 +313,8 @@ package struct Keyspace: ~Copyable {
     /// Exchanges all keys with those in `other`. The caller notifies the hook, because a swap takes several exchanges.
     mutating func exchangeKeys(with other: inout Shards) { swap(&shards, &other) }
 
+    mutating func exchangeKeys(withThoseOf other: inout Keyspace) { swap(&shards, &other.shards) }
+
     /// Raises the revisions of all keys, so that no key is mistaken for the key of the same name before the swap.
     mutating func noteSwap(at index: LogIndex) { swappedAt = index }
 

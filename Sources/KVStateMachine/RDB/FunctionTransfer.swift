@@ -7,11 +7,8 @@ internal import SwiftRaftRDB
 enum FunctionTransfer {
     /// - Returns: nil for the other subcommands of `FUNCTION`.
     static func work(for call: CommandCall) throws(KVError) -> (any StoreWork)? {
+        if try isDump(call) { return FunctionDump() }
         var call: CommandCall = call
-        if call.take("DUMP") {
-            guard call.isEmpty else { throw wrongArity("dump") }
-            return FunctionDump()
-        }
         guard call.take("RESTORE") else { return nil }
         guard !call.isEmpty else { throw wrongArity("restore") }
         guard !call.has(3) else {
@@ -28,6 +25,27 @@ enum FunctionTransfer {
         }
         guard payload.count <= FunctionLibraries.mostBytes else { throw FunctionRestore.tooLarge }
         return FunctionRestore(payload.bytes, policy)
+    }
+
+    static func isDump(_ call: CommandCall) throws(KVError) -> Bool {
+        var call: CommandCall = call
+        guard call.take("DUMP") else { return false }
+        guard call.isEmpty else { throw wrongArity("dump") }
+        return true
+    }
+
+    /// The reply to `FUNCTION DUMP`, made in one step.
+    static func dump(_ libraries: FunctionLibraries) -> KVReply {
+        var output: RDBOutput = RDBOutput(.redis)
+        encode(libraries, to: &output)
+        var (payload, steps): ([UInt8], Int) = ([], .max)
+        _ = output.move(to: &payload, &steps)
+        return .bytes(payload)
+    }
+
+    fileprivate static func encode(_ libraries: FunctionLibraries, to output: inout RDBOutput) {
+        for library in libraries.all { output.write(library: library.text) }
+        output.endPayload()
     }
 
     private static func wrongArity(_ name: String) -> KVError {
@@ -47,8 +65,7 @@ private struct FunctionDump: StoreWork {
             } catch {
                 return .error(error)
             }
-            for library in store.scripting.libraries.all { output.write(library: library.text) }
-            output.endPayload()
+            FunctionTransfer.encode(store.scripting.libraries, to: &output)
             isEncoded = true
         }
         return output.move(to: &payload, &steps) ? .bytes(payload) : nil

@@ -173,20 +173,27 @@ private enum FunctionRequest {
             store.scripting.libraries = FunctionLibraries()
             return .ok
         case .list(let pattern, let withCode):
-            return .array(
-                try Self.choose(
-                    store.scripting.libraries.all, by: pattern ?? Array("*".utf8),
-                    in: store.scripting.revision
-                ).map {
-                    Self.describe($0, withCode: withCode)
-                })
-        case .statistics:
-            let counts = KVReply.fields([
-                ("libraries_count", .integer(Int64(store.scripting.libraries.all.count))),
-                ("functions_count", .integer(Int64(store.scripting.libraries.functionCount))),
-            ])
-            return .fields([("running_script", .null), ("engines", .fields([("LUA", counts)]))])
+            return try Self.list(matching: pattern, withCode: withCode, in: store)
+        case .statistics: return Self.statistics(of: store.scripting.libraries)
         }
+    }
+
+    static func list(matching pattern: [UInt8]?, withCode: Bool, in store: borrowing KVStore)
+        throws(KVError) -> KVReply
+    {
+        .array(
+            try choose(
+                store.scripting.libraries.all, by: pattern ?? Array("*".utf8),
+                in: store.scripting.revision
+            ).map { describe($0, withCode: withCode) })
+    }
+
+    static func statistics(of libraries: FunctionLibraries) -> KVReply {
+        let counts: KVReply = .fields([
+            ("libraries_count", .integer(Int64(libraries.all.count))),
+            ("functions_count", .integer(Int64(libraries.functionCount))),
+        ])
+        return .fields([("running_script", .null), ("engines", .fields([("LUA", counts)]))])
     }
 
     private static func choose(
@@ -212,6 +219,24 @@ private enum FunctionRequest {
             ("engine", .bytes(Array("LUA".utf8))), ("functions", .array(functions)),
         ]
         return .fields(withCode ? fields + [("library_code", .bytes(library.text))] : fields)
+    }
+}
+
+extension KVStore {
+    /// Answers `FUNCTION LIST`, `FUNCTION STATS` or `FUNCTION DUMP` outside the log.
+    /// - Parameter arguments: In their log format.
+    package func describeFunctions(_ command: CommandID, arguments: [UInt8]) -> KVReply {
+        answerUnlogged(command, arguments) { call throws(KVError) in
+            if try FunctionTransfer.isDump(call) {
+                return FunctionTransfer.dump(scripting.libraries)
+            }
+            switch try FunctionRequest(&call) {
+            case .list(let pattern, let withCode):
+                return try FunctionRequest.list(matching: pattern, withCode: withCode, in: self)
+            case .statistics: return FunctionRequest.statistics(of: scripting.libraries)
+            case .load, .delete, .flush: throw .syntax
+            }
+        }
     }
 }
 

@@ -44,13 +44,7 @@ enum ScriptCommands: CommandFamily {
             case .load(let text):
                 let isCopy: Bool = store.slots?.group ?? .directory != .directory
                 return .bytes(Array(try store.scripting.load(text.bytes, isCopy: isCopy).utf8))
-            case .exists:
-                var replies: [KVReply] = []
-                while !call.isEmpty {
-                    let isThere = store.scripting.scripts.contains(call.next().text.lowercased())
-                    replies.append(.integer(isThere ? 1 : 0))
-                }
-                return .array(replies)
+            case .exists: return store.findScripts(namedIn: &call)
             case .flush:
                 store.scripting.scripts = ScriptCache()
                 store.sharding?.scriptFlushes += 1
@@ -189,5 +183,44 @@ extension ScriptCommands {
             throw KVError("NOPERM the user was deleted; not executed")
         }
         return user
+    }
+}
+
+extension KVStore {
+    /// Answers `SCRIPT EXISTS` outside the log.
+    /// - Parameter arguments: In their log format.
+    package func findScripts(_ command: CommandID, arguments: [UInt8]) -> KVReply {
+        answerUnlogged(command, arguments) { call throws(KVError) in
+            guard case .exists = try call.scriptRequest() else { throw .syntax }
+            return findScripts(namedIn: &call)
+        }
+    }
+
+    fileprivate func findScripts(namedIn call: inout CommandCall) -> KVReply {
+        var replies: [KVReply] = []
+        while !call.isEmpty {
+            // Clients nearly always send lowercase digits.
+            let name: String = call.next().text
+            let isThere: Bool =
+                scripting.scripts.contains(name) || scripting.scripts.contains(name.lowercased())
+            replies.append(.integer(isThere ? 1 : 0))
+        }
+        return .array(replies)
+    }
+
+    /// Calls `body` for a subcommand of `SCRIPT` or `FUNCTION` that only reads.
+    func answerUnlogged(
+        _ command: CommandID, _ arguments: [UInt8],
+        _ body: (inout CommandCall) throws(KVError) -> KVReply
+    ) -> KVReply {
+        unsafe arguments.withUnsafeBytes { bytes -> KVReply in
+            var call: CommandCall = unsafe CommandCall(command, ByteView(bytes), now: 0)
+            (call.isLogged, call.semantics) = (false, semantics)
+            do throws(KVError) {
+                return try body(&call)
+            } catch {
+                return .error(error)
+            }
+        }
     }
 }

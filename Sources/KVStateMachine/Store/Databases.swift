@@ -171,8 +171,8 @@ struct Databases: ~Copyable {
         guard one != other else { return }
         changeLayout { $0.noteSwap(one, other) }
         for number in [one, other] { change(number) { $0.hook.willReplaceKeys(of: $0) } }
-        var shards: Shards = first.makeShards()
-        for number in [one, other, one] { change(number) { $0.exchangeKeys(with: &shards) } }
+        let higher: Box = box(at: max(one, other)) ?? create(at: max(one, other))
+        change(min(one, other)) { $0.exchangeKeys(withThoseOf: &higher.keyspace) }
         for number in [one, other] {
             change(number) { keyspace in
                 if number < Self.staging { keyspace.noteSwap(at: keyspace.clock.index) }

@@ -24,19 +24,3 @@ extension LogRecord {
         self.init(message, formatted: fields)
     }
 }
-
-extension Log {
-    /// Writes a line of the gateway's audit, `audit: user=U client=C [refused:] COMMAND…`, as fields.
-    func write(audit line: String) {
-        var words = line.split(separator: " ").dropFirst()
-        let user = words.popFirst()?.dropFirst("user=".count)
-        let client = words.popFirst()?.dropFirst("client=".count)
-        let isRefused = words.first == "refused:"
-        write(
-            .info, "audit",
-            [
-                "user": user, "client": client, "result": isRefused ? "refused" : "accepted",
-                "command": words.dropFirst(isRefused ? 1 : 0).joined(separator: " "),
-            ])
-    }
-}

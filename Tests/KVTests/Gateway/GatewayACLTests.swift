@@ -15,12 +15,18 @@ import Testing
     /// The SHA-256 of `secret`.
     private let hash = "2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b"
 
+    private static func line(of record: AuditRecord) -> String {
+        "audit: user=\(record.user) client=\(record.client) "
+            + (record.isRefused ? "refused: " : "")
+            + String(decoding: record.command, as: UTF8.self)
+    }
+
     @Test func `the log has no secret that was refused, and nothing of strangers`() {
         var lines: [String] = []
-        harness.backEnd.audit = { lines.append($0) }
+        harness.backEnd.audit = { lines += $0.map(Self.line) }
         _ = admin.call("CONFIG SET requirepass geheim", "ACL SETUSER bob x>geheim")
         let guarded = GatewayHarness { $0.password = PasswordHash(of: [1]) }
-        guarded.backEnd.audit = { lines.append($0) }
+        guarded.backEnd.audit = { lines += $0.map(Self.line) }
         _ = guarded.connect().call("FLUSHALL")
         #expect(lines.count == 2 && !lines.joined().contains("geheim"))
     }
@@ -134,7 +140,7 @@ import Testing
 
     @Test func `a line for the log tells what operators do, and no secrets`() {
         var lines: [String] = []
-        harness.backEnd.audit = { lines.append($0) }
+        harness.backEnd.audit = { lines += $0.map(Self.line) }
         let bob = harness.user("+@all ~*")
         _ = bob.call(
             "FLUSHALL", "CONFIG SET maxmemory 5", "KV.IDEM t FLUSHDB", "SET k v", "ACL LIST")

@@ -26,7 +26,7 @@ package final class BackEnd {
     let admin: AdminRequests
     private let exports: Exports
     private let runner: RequestRunner
-    private var notices: NoticeReceiver
+    private let notices: NoticeReceiver
     private lazy var eventListeners: EventListeners = EventListeners(self)
     let admission: WriteAdmission
     let locks: LockQueue
@@ -77,7 +77,7 @@ package final class BackEnd {
         let info = InfoReport(
             member, memory, inFlight, dataLimit, pubSub, blocked, operations.saves)
         admin = AdminRequests(
-            member, clients, reads, dataLimit, pubSub, blocked, info, operations, writes)
+            member, clients, reads, dataLimit, pubSub, blocked, info, operations, writes, memory)
         notices = NoticeReceiver(
             clients: clients, memory: memory, pubSub: pubSub, watchers: watchers, blocked: blocked,
             tracking: tracking, operations: operations, admin: admin, exports: exports,
@@ -105,11 +105,8 @@ package final class BackEnd {
         set { member.locate = newValue }
     }
 
-    /// Receives a line for each administrative command.
-    package var audit: ((String) -> Void)? {
-        get { notices.audit }
-        set { notices.audit = newValue }
-    }
+    /// Receives the administrative commands of a batch, before any of them starts.
+    package var audit: (([AuditRecord]) -> Void)?
 
     /// Starts to accept data commands. Call it when the node is ready.
     package func startServing() {
@@ -280,6 +277,7 @@ package final class BackEnd {
         member.statistics.add(frontEnd: batch.statistics)
         member.options.clientTraffic?.add(byteCount: batch.statistics.outputBytes)
         member.diagnostics.add(batch.commands, at: member.clientTime)
+        if !batch.audited.isEmpty { audit?(batch.audited) }
         let frontEnd = batch.frontEnd
         unsafe batch.payload.bytes.withUnsafeBytes { payload in
             var next = 0

@@ -30,6 +30,8 @@ final class MemberState {
 
     /// The latest status of the node; nil before the first.
     private(set) var status: NodeStatus?
+    /// The member's node id for Sentinel and Cluster clients; nil before the first status.
+    private(set) var nodeName: String?
     private(set) var view: MemberView
     /// The start of the current iteration.
     private(set) var time: MonotonicTime
@@ -182,6 +184,9 @@ final class MemberState {
     func reviewIndexes() { node.withStore { indexes.review($0, at: now) } }
 
     func learn(_ status: NodeStatus) {
+        if status.member != self.status?.member || status.cluster != self.status?.cluster {
+            nodeName = Topology.name(of: status.member, in: status.cluster)
+        }
         self.status = status
         reviewIndexes()
         let version = max(status.machineVersion ?? .first, options.machineVersion)

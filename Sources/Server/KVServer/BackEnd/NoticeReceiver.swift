@@ -16,7 +16,6 @@ struct NoticeReceiver {
     let locks: LockQueue
     let longReads: LongReads
     let fence: PermissionFence
-    var audit: ((String) -> Void)?
 
     func receive(_ notice: Notice, _ frontEnd: Int, _ slot: UInt32) {
         var client: Client { clients[frontEnd, slot] }
@@ -53,6 +52,7 @@ struct NoticeReceiver {
         case .loanReturned(let loan): memory.loans.end(loan, of: client)
         case .forwards: pubSub.forwardingClients.insert(client.id)
         case .subscribed(let topic, let names): pubSub.list(client, in: topic, names)
+        case .subscribesAlso(let names): client.furtherSubscriptions += names
         case .unsubscribed(let topic, let names): pubSub.remove(client, from: topic, names)
         case .stoppedWatching: watchers.remove(client)
         case .tracking(let notice): tracking.receive(notice, from: client)
@@ -65,7 +65,6 @@ struct NoticeReceiver {
             }
         case .denied(let refusal, let context, let user, let description):
             admin.logRefusal(refusal, context, user: user, client: description)
-        case .audit(let line): audit?(line)
         case .monitored(let line): operations.monitors.send(line)
         case .stoppedMonitoring: operations.monitors.remove(client)
         case .chain: locks.beginChain(of: client)

@@ -258,11 +258,26 @@ final class RequestRunner {
             pubSub.confirm(ticket)
         case .watchChanges(let request): watchers.begin(request, ticket)
         case .track(let settings): tracking.start(settings, ticket)
-        case .users(let question):
-            reads.add(for: ticket, .linearizable) { [member] store in
-                let reply = question.answer(from: store.users, password: member.view.password)
+        case .findScripts(let command):
+            guard mayRead(client) else { return .wait }
+            let arguments: [UInt8] = unsafe Array(bytes)
+            reads.add(for: ticket, .linearizable, byteCount: arguments.count) { store in
+                let reply: KVReply = store.findScripts(command, arguments: arguments)
+                if case .error = reply { return ticket.send(.output(reply)) }
                 ticket.answer { $0.append(reply, to: &$1) }
             }
+        case .batched(let request):
+            return client.startBatched(limit: member.options.assuredBytes) {
+                admin.start(request, ticket)
+                return .done
+            }
+        case .inquiry(let shared):
+            let step: Step = client.startBatched(limit: member.options.assuredBytes) {
+                admin.inquiries.answer(shared, ticket)
+            }
+            // The memory budget does not count an answer that waits for the client to read, so it is found again then.
+            if step == .wait, case .answered = shared.state { shared.state = .new }
+            return step
         case .export(let options, let consistency): exports.begin(options, consistency, ticket)
         case .admin(let request):
             if case .time = request {

@@ -18,7 +18,7 @@ struct CommandSummary {
         }
     }
 
-    /// Summarizes a command that a script has called.
+    /// Summarizes a command that did not arrive in a buffer, such as one that a script has called.
     func words(of command: [[UInt8]]) -> [[UInt8]] {
         RequestArguments.with(command) { words(of: $0) }
     }

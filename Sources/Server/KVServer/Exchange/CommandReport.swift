@@ -11,8 +11,23 @@ struct CallID: Equatable {
     static let names: [String] =
         CommandID.all.map(\.name) + subcommands.map(\.name)
 
-    private static let subcommands: [(name: String, command: CommandID)] = CommandID.all.flatMap {
-        command in command.spec.subcommands.map { (command.name + "|" + $0.name, command) }
+    private static let subcommands: [(name: String, command: CommandID, arity: Int)] =
+        CommandID.all.flatMap { command in
+            command.spec.subcommands.map { (command.name + "|" + $0.name, command, $0.arity) }
+        }
+
+    /// The subcommands whose words fit a ``CommandName``, by the place of their command.
+    private static let shortSubcommands: [[(word: CommandName, call: CallID)]] = CommandID.all.map {
+        command in
+        command.spec.subcommands.compactMap { subcommand -> (word: CommandName, call: CallID)? in
+            let word: CommandName? = unsafe Array(subcommand.name.utf8).withUnsafeBytes {
+                unsafe CommandName($0)
+            }
+            guard let word, let call = named(command.name + "|" + subcommand.name) else {
+                return nil
+            }
+            return (word, call)
+        }
     }
 
     private static let indexes: [String: UInt16] = Dictionary(
@@ -23,6 +38,21 @@ struct CallID: Equatable {
     var command: CommandID {
         let (index, count) = (Int(index), CommandID.all.count)
         return index < count ? CommandID.all[index] : Self.subcommands[index - count].command
+    }
+
+    /// The arity of a subcommand, which counts the command's name too; nil for a command.
+    var subcommandArity: Int? {
+        let position: Int = Int(index) - CommandID.all.count
+        return position < 0 ? nil : Self.subcommands[position].arity
+    }
+
+    /// Finds a subcommand by its word, in any case.
+    static func subcommand(_ word: UnsafeRawBufferPointer, of command: CommandID) -> CallID? {
+        if let short = unsafe CommandName(word) {
+            return shortSubcommands[Int(command.place)].first { $0.word == short }?.call
+        }
+        guard word.count <= 32 else { return nil }
+        return unsafe named(command.name + "|" + String(decoding: word, as: UTF8.self).lowercased())
     }
 
     /// Returns nil if there is no such command or subcommand.

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import KVStateMachine
+internal import RESP
+internal import Raft
 
-/// Reads a command's arguments in their log format, in which each follows its length. It owns nothing.
+/// Writes and reads a command's arguments in their log format, in which each follows its length. It owns nothing.
 enum EncodedArguments {
     /// True if the bytes consist of whole arguments, as ``forEach(in:_:)`` requires.
     static func isWellFormed(_ arguments: UnsafeRawBufferPointer) -> Bool {
@@ -12,6 +14,28 @@ enum EncodedArguments {
             offset += 4 + Int(UInt32(littleEndian: length))
         }
         return offset == arguments.count
+    }
+
+    /// Appends the arguments from an index on.
+    @inline(__always)
+    static func write(_ arguments: RequestArguments, from start: Int, to writer: inout ByteWriter) {
+        unsafe writer.write(upTo: arguments.extent) { free in
+            var end: Int = 0
+            for index in start..<arguments.count {
+                end = unsafe CommandCall.write(arguments[index], to: free, at: end)
+            }
+            return end
+        }
+    }
+
+    /// Copies of the arguments; nil if the bytes are not well formed.
+    static func words(in bytes: ArraySlice<UInt8>) -> [[UInt8]]? {
+        unsafe bytes.withUnsafeBytes { bytes -> [[UInt8]]? in
+            guard unsafe isWellFormed(bytes) else { return nil }
+            var words: [[UInt8]] = []
+            unsafe forEach(in: bytes) { words.append(unsafe Array($1)) }
+            return words
+        }
     }
 
     /// Calls `body` with each argument and its index, which starts at 1.
@@ -37,6 +61,22 @@ extension Request {
             unsafe user.permits(
                 command.id, UnsafeRawBufferPointer(rebasing: bytes[LogCommand.headerBytes...]))
         case .other: false
+        }
+    }
+}
+
+extension RequestDetails {
+    /// Checks a batched admin request by its words; nil for any other request.
+    func permitsBatched(_ user: User, _ bytes: UnsafeRawBufferPointer) -> Bool? {
+        switch self {
+        // Its command has taken effect already.
+        case .other(.batched(.confirmNotices)): return true
+        case .other(.batched), .other(.inquiry):
+            guard let words = EncodedArguments.words(in: unsafe ArraySlice(bytes)),
+                let name = words.first, let id = CommandID(named: name)
+            else { return false }
+            return user.refusal(of: id, words) == nil
+        case .other, .log: return nil
         }
     }
 }

@@ -153,9 +153,14 @@ enum OtherRequest {
     case unsubscribe(Topic, [[UInt8]])
     case watchChanges(WatchRequest)
     case track(TrackingSettings)
-    case users(UserQuestion)
+    /// `SCRIPT EXISTS`. The bytes are its arguments.
+    case findScripts(CommandID)
     case export(ExportOptions, ReadConsistency)
     case admin(AdminRequest)
+    /// An admin request that is answered as soon as it starts. The bytes are the command's words, for the slow log.
+    case batched(AdminRequest)
+    /// The same, but the connection's later requests wait until it has its answer.
+    case inquiry(SharedInquiry)
 
     /// True if it may change the replicated state. Such a request needs a leader, so it can wait for the ``PermissionFence``.
     var mayWrite: Bool {
@@ -164,7 +169,7 @@ enum OtherRequest {
         case .blocking(let command, _, _, _): command.id.kind != .read
         case .admin(let request): request.mayWrite
         case .turn, .reserve, .revisions, .measure, .subscribe, .unsubscribe, .watchChanges, .track,
-            .users, .export:
+            .findScripts, .export, .batched, .inquiry:
             false
         }
     }
@@ -194,11 +199,11 @@ enum UserQuestion {
 /// A request about the member or the cluster rather than the data. It waits for no read or write.
 enum AdminRequest {
     case time
+    /// Replies with `OK`, which shows that the back end has the connection's earlier notices.
+    case confirmNotices
     case info(InfoSections, ClientView)
     case stateHash, stateAge
-    indirect case idleTime(DatabaseKey)
     case role(ClientView)
-    case leader(LeaderQuestion, ClientView)
     case clusterInfo, nodeID
     case listMembers
     /// nil for this member.
@@ -244,9 +249,13 @@ enum AdminRequest {
     var byteCount: Int {
         if case .getConfig(let words) = self { return words.reduce(0) { $0 + $1.count } }
         if case .subscriberCounts(_, let words) = self { return words.reduce(0) { $0 + $1.count } }
-        if case .idleTime(let key) = self { return key.name.count }
         if case .channels(_, let pattern) = self { return pattern.count }
         return 0
+    }
+
+    /// True if `CONFIG GET` asks for a parameter in the log, and so has to catch up first.
+    static func readsLoggedConfig(_ patterns: [[UInt8]]) -> Bool {
+        patterns.contains { $0.starts(with: "script".utf8) }
     }
 }
 
@@ -267,6 +276,18 @@ enum ConfigChange {
     /// Succeeds only if a parameter that cannot change has this value already.
     case keep(ConfigParameter, value: String)
     case resetStatistics
+
+    /// True if the change is complete at once, and no front end acts on it.
+    var concernsOnlyBackEnd: Bool {
+        switch self {
+        case .keyEvents, .refusalLogLength, .slowLogLength, .latencyMilliseconds, .tracksLatency,
+            .percentiles, .unused, .keep:
+            true
+        case .maximumMemory, .evictionPolicy, .scriptLimits, .maximumValueBytes, .idleSeconds,
+            .slowMicroseconds, .resetStatistics:
+            false
+        }
+    }
 }
 
 /// The parameters that `CONFIG GET` shows, under the names of Redis if it has them.
@@ -311,5 +332,15 @@ enum ConfigParameter: String, CaseIterable {
     case sortedSetValueBytes = "zset-max-listpack-value"
     case integerSetEntries = "set-max-intset-entries"
 
-    func matches(_ pattern: [UInt8]) -> Bool { GlobPattern.matches(rawValue, pattern) }
+    /// The parameters that match one of the patterns.
+    static func matching(_ patterns: [[UInt8]]) -> [ConfigParameter] {
+        if patterns.count == 1, patterns[0].count <= 64,
+            let named = ConfigParameter(rawValue: String(decoding: patterns[0], as: UTF8.self))
+        {
+            return [named]
+        }
+        return allCases.filter { parameter in
+            patterns.contains { GlobPattern.matches(parameter.rawValue, $0) }
+        }
+    }
 }

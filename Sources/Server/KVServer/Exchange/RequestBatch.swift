@@ -20,6 +20,7 @@ package final class RequestBatch: @unchecked Sendable {
     /// What the front end has counted since its previous batch.
     var statistics = GatewayStatistics()
     var commands = CommandReport()
+    var audited: [AuditRecord] = []
     var usage = FrontEndUsage()
     /// On a link: the directory's log index of the ``Definitions`` that the front end has seen.
     var directoryIndex: UInt64 = 0
@@ -76,6 +77,8 @@ enum Notice {
     case forwards
     /// Lists a subscription whose messages come from a group.
     case subscribed(Topic, [[UInt8]])
+    /// Adds names to the connection's ``OtherRequest/subscribe(_:_:)``, which is in the same batch.
+    case subscribesAlso([[UInt8]])
     case unsubscribed(Topic, [[UInt8]])
     case stoppedWatching
     indirect case tracking(TrackingNotice)
@@ -83,8 +86,6 @@ enum Notice {
     case permissionsChanged(User?)
     /// An entry for `ACL LOG`. The refusal is nil for a failed authentication.
     case denied(Refusal?, RefusalLog.Context, user: [UInt8], client: String)
-    /// A line for the audit log.
-    case audit(String)
     /// A line for the clients that run `MONITOR`, without its time.
     case monitored([UInt8])
     case stoppedMonitoring

@@ -215,22 +215,6 @@ final class Connection {
         return .done
     }
 
-    /// Sends an admin request.
-    ///
-    /// Their replies may be long, and no memory is reserved for them. So a connection has one at a time, and only while
-    /// little output waits, apart from what the ``OverflowPool`` counts.
-    func ask(_ request: AdminRequest, then effect: AwaitedReply.Effect? = nil) -> Step {
-        let isShort = if case .time = request { true } else { false }
-        guard
-            isShort || !replies.owesAdminReply && limitedOutputBytes < context.options.assuredBytes
-        else { return .wait }
-        guard effect == nil || awaited == nil else { return .wait }
-        calls.note(.asked)
-        return send(
-            .admin(request), isShort ? .read : .admin, byteCount: request.byteCount,
-            then: transaction.isCapturingReply ? .insertIntoTransaction : effect)
-    }
-
     func notify(_ notice: Notice) {
         context.outbox.send(.notice(slot: id.index, notice))
         router?.events.repeatToGroups(notice)
@@ -248,14 +232,19 @@ final class Connection {
 
     /// Sends a notice that a client can cause at any rate. It counts against the connection's share of the queue.
     func log(_ notice: Notice, byteCount: Int) {
-        input.queued.add(byteCount + 512, to: context.outbox.sequence)
+        chargeQueue(byteCount + 384)
         notify(notice)
+    }
+
+    /// Counts something other than a request against the connection's share of the queue to the back end.
+    func chargeQueue(_ byteCount: Int) {
+        input.queued.add(byteCount + 128, to: context.outbox.sequence)
     }
 
     func expect(_ number: UInt32, _ effect: AwaitedReply.Effect) {
         assert(awaited == nil, "a connection awaits two replies")
         awaited = AwaitedReply(number: number, effect: effect)
-        input.awaitsReply = effect.blocksInput
+        input.awaitsReply = true
         // A flush reports that a long request has ended, and a blocked connection has no reply to flush.
         if socket.backlog.hasLongRequest, isBlocked { scheduleFlush() }
     }
@@ -263,6 +252,7 @@ final class Connection {
     /// Ends the wait for ``awaited``.
     func takeAwaited() -> AwaitedReply? {
         input.awaitsReply = false
+        if modes.subscriptionChange != nil { modes.subscriptionChange = nil }
         return awaited.take()
     }
 
@@ -282,7 +272,8 @@ final class Connection {
     func updateUsage() {
         let collected =
             transaction.byteCount + transaction.bytesInFlight + subscriptions.byteCount
-            + modes.byteCount + (awaited?.effect.byteCount ?? 0)
+            + transaction.pendingWatches.byteCount + modes.byteCount
+            + (awaited?.effect.byteCount ?? 0)
         charge(
             FrontEndUsage(
                 heldBytes: input.unread.heldBytes + replies.heldBytes + collected
@@ -305,7 +296,7 @@ final class Connection {
     }
 
     @inline(never)
-    private func updateCounters() {
+    func updateCounters() {
         context.counters.largestInput.raise(to: input.unread.heldBytes + readAheadBytes)
         context.counters.largestOutput.raise(to: replies.ownBytes)
         info.roles.update(

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Owns the modes that `CLIENT REPLY` and `CLIENT TRACKING` set for one connection.
+/// Owns the modes in which a connection's commands need the ``ModalDispatcher``.
 struct ConnectionModes {
     /// Which commands get a reply.
     enum Replies {
@@ -14,13 +14,15 @@ struct ConnectionModes {
     var replies = Replies.on { didSet { update() } }
     /// nil while tracking is off.
     var tracking: ConnectionTracking? { didSet { update() } }
+    /// Set while further commands may join the awaited change of subscriptions: the place of its command, and its batch.
+    var subscriptionChange: (command: UInt16, batch: UInt64)? { didSet { update() } }
     /// True if no mode is set, so that commands can bypass the ``ModalDispatcher``.
     private(set) var isPlain = true
     /// The approximate memory of the tracked prefixes.
     private(set) var byteCount = 0
 
     private mutating func update() {
-        isPlain = replies == .on && tracking == nil
+        isPlain = replies == .on && tracking == nil && subscriptionChange == nil
         byteCount = tracking?.settings.byteCount ?? 0
     }
 }

@@ -164,15 +164,13 @@ struct TokenQuota {
     mutating func useToken() { count += 1 }
 }
 
-/// An owed reply that changes the state of its connection when it arrives.
+/// An owed reply that changes the state of its connection when it arrives. Later commands wait for it.
 struct AwaitedReply {
     let number: UInt32
     let effect: Effect
 
     /// The change that an awaited reply makes to its connection.
     enum Effect {
-        /// `WATCH`: the reply has the revisions of these keys.
-        case watchKeys([[UInt8]], database: UInt8)
         /// An admin command after `MULTI`: the reply becomes part of the reply to `EXEC`.
         case insertIntoTransaction
         /// `EXEC` of a transaction with `SELECT`: the database changes if the transaction runs.
@@ -193,15 +191,10 @@ struct AwaitedReply {
         /// A blocking command, with the approximate size of its keys in the back end.
         case blocking(byteCount: Int)
 
-        var blocksInput: Bool {
-            if case .watchKeys = self { false } else { true }
-        }
-
         var byteCount: Int {
             switch self {
             case .blocking(let byteCount): byteCount
             case .track(let settings): settings.byteCount
-            case .watchKeys(let keys, _): keys.reduce(0) { $0 + $1.count }
             case .define(let change): change.byteCount
             case .export, .publish: 0
             case .insertIntoTransaction, .select, .confirmSubscriptions, .watchChanges, .changeLoad:

@@ -34,6 +34,7 @@ struct ConnectionTransaction {
     private(set) var large: LargeRequest?
     private(set) var watchedCount = 0
     var failedWatches: FailedWatches = FailedWatches()
+    var pendingWatches: PendingWatches = PendingWatches()
     private var reads: [TransactionRead] = []
     private var longestCommand = 0
     private var inserted: [InsertedReply] = []
@@ -50,8 +51,8 @@ struct ConnectionTransaction {
     /// True if keys are watched or commands queued.
     var isActive: Bool { isQueuing || byteCount > 0 }
 
-    /// True if something is kept for the reply to an `EXEC`.
-    var isInFlight: Bool { !pending.isEmpty }
+    /// True if something is kept for the reply to an `EXEC` or a `WATCH`.
+    var isInFlight: Bool { !pending.isEmpty || !pendingWatches.isEmpty }
 
     /// The number of queued commands; -1 outside `MULTI`.
     var queuedCount: Int { isQueuing ? commands.count + inserted.count : -1 }
@@ -63,9 +64,25 @@ struct ConnectionTransaction {
 
     /// Forgets the watched keys and the queued commands.
     mutating func end() {
-        let kept = (pending, bytesInFlight)
+        let kept = (pending, bytesInFlight, pendingWatches)
         self = ConnectionTransaction()
-        (pending, bytesInFlight) = kept
+        (pending, bytesInFlight, pendingWatches) = kept
+        pendingWatches.cancelAll()
+    }
+
+    /// Watches the keys of a `WATCH` whose reply has arrived, or remembers that it has failed.
+    /// - Returns: True if the reply is that of a successful `WATCH`.
+    mutating func finishWatch(_ number: UInt32, with reply: Reply) -> Bool {
+        guard let (request, isCancelled) = pendingWatches.remove(number) else { return false }
+        if case .revisions(let revisions) = reply {
+            for (key, revision) in zip(request.keys, revisions) where !isCancelled {
+                watch(key, in: request.database, revision: revision)
+            }
+            return true
+        }
+        if case .refused(let text) = reply, !FailedWatches.counts(text) { return false }
+        if !isCancelled { failedWatches.add(request.keys, in: request.database) }
+        return false
     }
 
     /// Makes the transaction depend on a key's revision. It must have no commands yet.

@@ -14,7 +14,12 @@ struct ReplyQueue {
         /// A read that may go through the log.
         case logRead
         case write
+        /// An admin request that runs alone.
         case admin
+        /// An admin request that others may follow; see ``Connection/batch(_:_:)``.
+        case batched
+
+        var isAdmin: Bool { self == .admin || self == .batched }
 
         var mayUseLog: Bool { self == .logRead || self == .write }
     }
@@ -52,7 +57,8 @@ struct ReplyQueue {
     private(set) var output = ReplyOutput()
     /// The number of owed replies to commands that may be in the log. A read has to stay behind those.
     private(set) var logCommandCount = 0
-    private(set) var owesAdminReply = false
+    /// The number of awaited replies to admin requests, and how many of those are batched.
+    private var adminCounts: (all: Int32, batched: Int32) = (0, 0)
 
     /// A ring: the slot of reply n is at n modulo the count, which is a power of two.
     private var slots: [Slot] = []
@@ -78,6 +84,11 @@ struct ReplyQueue {
 
     /// True if no reply is owed.
     var isSettled: Bool { next == first }
+
+    var owesAdminReply: Bool { adminCounts.all > 0 }
+
+    /// True if every request other than the batched ones has its reply.
+    var awaitsOnlyBatched: Bool { owedCount - earlyCount == adminCounts.batched }
 
     /// The bytes that wait to be sent or for earlier replies.
     var pendingBytes: Int { output.count + earlyBytes }
@@ -133,7 +144,7 @@ struct ReplyQueue {
         slots[index(number)] = slot
         next = number &+ 1
         if slot.kind.mayUseLog { logCommandCount += 1 }
-        if slot.kind == .admin { owesAdminReply = true }
+        if slot.kind.isAdmin { count(slot.kind, 1) }
         return number
     }
 
@@ -150,7 +161,7 @@ struct ReplyQueue {
         let slot = slot(number)
         let kind = slot.kind
         if kind.mayUseLog { logCommandCount -= 1 }
-        if kind == .admin { owesAdminReply = false }
+        if kind.isAdmin { count(kind, -1) }
         if slot.isDiscarded { return discard(number, body) }
         guard number == first else { return completeEarly(number, body) }
         body(&output.bytes)
@@ -206,6 +217,12 @@ struct ReplyQueue {
         guard output.isEmpty, !needsMemory else { return nil }
         defer { output.bytes = [] }
         return output.bytes
+    }
+
+    @inline(never)
+    private mutating func count(_ kind: Kind, _ change: Int32) {
+        adminCounts.all += change
+        if kind == .batched { adminCounts.batched += change }
     }
 
     @inline(never)

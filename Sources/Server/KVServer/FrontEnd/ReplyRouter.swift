@@ -81,7 +81,14 @@ struct ReplyRouter {
         _ number: UInt32, with reply: Reply, _ payload: UnsafeRawBufferPointer,
         on connection: Connection
     ) {
-        let inserted = connection.transaction.takeInsertedReplies(for: number)
+        var inserted: [InsertedReply]?
+        if connection.transaction.isInFlight {
+            if connection.transaction.finishWatch(number, with: reply) {
+                connection.updateCounters()
+                return connection.replies.complete(number) { ReplyWriter().ok(to: &$0) }
+            }
+            inserted = connection.transaction.takeInsertedReplies(for: number)
+        }
         if let inserted, !inserted.isEmpty, let array = unsafe EncodedArray(reply, payload) {
             return connection.replies.complete(number, adopting: array.inserting(inserted))
         }
@@ -177,16 +184,6 @@ struct ReplyRouter {
     ) {
         let number = awaited.number
         switch awaited.effect {
-        case .watchKeys(let keys, let database):
-            guard case .revisions(let revisions) = reply else {
-                if case .refused(let text) = reply, !FailedWatches.counts(text) { break }
-                connection.transaction.failedWatches.add(keys, in: database)
-                break
-            }
-            for (key, revision) in zip(keys, revisions) {
-                connection.transaction.watch(key, in: database, revision: revision)
-            }
-            return connection.replies.complete(number) { ReplyWriter().ok(to: &$0) }
         case .insertIntoTransaction:
             let slot = connection.replies.slot(number)
             connection.transaction.insertReply {

@@ -60,6 +60,23 @@ struct RequestOutbox {
         hasChanges = true
     }
 
+    mutating func send(_ record: AuditRecord) {
+        batch.audited.append(record)
+        batch.isUrgent = true
+        hasChanges = true
+    }
+
+    /// The inquiry that ends the batch, if it is that of the connection's previous command and has the same words.
+    /// - Parameter start: Where the words of the current command begin in the payload, which they end.
+    func inquiry(repeatedFrom start: Int, on slot: UInt32, after reply: UInt32) -> SharedInquiry? {
+        let bytes: [UInt8] = batch.payload.bytes
+        guard start < bytes.count,
+            case .request(slot, let previous, .other(.inquiry(let shared)))? = batch.messages.last,
+            previous.reply == reply, bytes[previous.bytes] == bytes[start...]
+        else { return nil }
+        return shared
+    }
+
     /// Has a connection flushed when the back end has acknowledged a batch.
     /// - Parameter mark: Kept by the connection, so that it is listed only once.
     mutating func awaitAcknowledgement(for slot: UInt32, mark: inout UInt64) {
@@ -108,6 +125,7 @@ struct RequestOutbox {
         guard used.payload.bytes.capacity <= Self.keptBytes else { return }
         used.entries.removeAll(keepingCapacity: true)
         if !used.messages.isEmpty { used.messages.removeAll(keepingCapacity: true) }
+        if !used.audited.isEmpty { used.audited = [] }
         used.payload.bytes.removeAll(keepingCapacity: true)
         used.statistics = GatewayStatistics()
         used.commands.removeAll()

@@ -13,7 +13,9 @@ extension Request {
         case .read: isRead = true
         case .log(let command): isRead = command.readConsistency != nil
         case .other:
-            if case .other(.users) = details { return nil }
+            if case .other(.inquiry(let shared)) = details, case .users = shared.inquiry {
+                return nil
+            }
             let hasStopped: Bool = member.regions?.record?.phase == .superseded
             if hasStopped, case .other(.watchChanges) = details { return ErrorText.standbyRead }
             return needsCurrentState(details) ? ErrorText.standbyWrite : nil

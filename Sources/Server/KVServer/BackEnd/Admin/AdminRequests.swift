@@ -12,6 +12,7 @@ final class AdminRequests {
     let clock: ClientClock
     let idleTimes: IdleTimes
     let info: InfoReport
+    let inquiries: Inquiries
 
     private let member: MemberState
     private let reads: ReadBatcher
@@ -29,7 +30,7 @@ final class AdminRequests {
     init(
         _ member: MemberState, _ clients: ClientTable, _ reads: ReadBatcher, _ dataLimit: DataLimit,
         _ pubSub: PubSub, _ blocked: BlockedClients, _ info: InfoReport,
-        _ operations: OperatorRequests, _ writes: WriteBatcher
+        _ operations: OperatorRequests, _ writes: WriteBatcher, _ memory: ClientMemory
     ) {
         scriptLimits = ScriptLimitSettings(member, writes)
         clock = ClientClock(member, writes)
@@ -44,18 +45,20 @@ final class AdminRequests {
         self.info = info
         self.operations = operations
         cluster = ClusterRequests(member: member)
+        inquiries = Inquiries(
+            member: member, memory: memory, reads: reads, waits: operations.waits, control: control,
+            idleTimes: idleTimes)
     }
 
     func start(_ request: AdminRequest, _ ticket: Ticket) {
         switch request {
         case .time: ticket.answer(words: MicrosecondClock.words(of: clock.takeReading()))
         case .info(let sections, let view): describe(sections, for: view, ticket)
-        case .idleTime(let key): idleTimes.find(for: key, ticket)
+        case .confirmNotices: ticket.answerOK()
         case .stateHash: findStateHash(ticket)
         case .stateAge: cluster.findStateAge(ticket)
         case .role(let view):
             ticket.answer { member.replicationRole(for: view).append(with: $0, to: &$1) }
-        case .leader(let question, let view): cluster.findLeader(question, for: view, ticket)
         case .clusterInfo: cluster.describeCluster(ticket)
         case .nodeID: cluster.identify(ticket)
         case .listMembers: cluster.listMembers(ticket)
@@ -85,14 +88,14 @@ final class AdminRequests {
         case .skipCommand(let position): cluster.skipCommand(at: position, ticket)
         case .takeSnapshot:
             member.node.takeSnapshot()
-            ticket.send(.output(.ok))
+            ticket.answerOK()
         case .startScrub:
             member.node.scrub()
-            ticket.send(.output(.ok))
+            ticket.answerOK()
         case .clockStatus: clock.describe(ticket)
         case .correctClock:
             clock.correct()
-            ticket.send(.output(.ok))
+            ticket.answerOK()
         case .scrubStatus: cluster.describeDisk(ticket)
         case .readSnapshot(let index, let offset, let count):
             operations.saves.release(index)
@@ -104,7 +107,7 @@ final class AdminRequests {
             guard let groups = member.groups else { return ticket.refuse(ErrorText.noSnapshot) }
             BackupDownload.read(count, at: offset, from: groups, ticket)
         case .getConfig(let patterns):
-            guard patterns.contains(where: { $0.starts(with: "script".utf8) }) else {
+            guard AdminRequest.readsLoggedConfig(patterns) else {
                 return showConfig(patterns, ticket)
             }
             scriptLimits.catchUp { [self] in showConfig(patterns, ticket) }
@@ -126,11 +129,11 @@ final class AdminRequests {
             ticket.answer { refusals.append(latest: count, at: member.now, with: $0, to: &$1) }
         case .resetRefusals:
             refusals.removeAll()
-            ticket.send(.output(.ok))
+            ticket.answerOK()
         case .clients(let request): control.start(request, ticket)
         case .unblock(let id, let withError):
             let isUnblocked = blocked.unblock(clientID: id, withError: withError)
-            ticket.send(.output(.integer(isUnblocked ? 1 : 0)))
+            ticket.send(output: .integer(isUnblocked ? 1 : 0), byteCount: 0)
         }
     }
 
@@ -217,7 +220,7 @@ final class AdminRequests {
     }
 
     private func showConfig(_ patterns: [[UInt8]], _ ticket: Ticket) {
-        let found = ConfigParameter.allCases.filter { patterns.contains(where: $0.matches) }
+        let found: [ConfigParameter] = ConfigParameter.matching(patterns)
         ticket.answer { writer, out in
             writer.beginMap(found.count, to: &out)
             for parameter in found {

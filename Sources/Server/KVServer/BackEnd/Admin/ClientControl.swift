@@ -28,14 +28,15 @@ final class ClientControl {
         switch request {
         case .survey(let survey):
             run(survey) { Self.answer(survey.action, with: $0, ticket) }
+        case .pause(_, milliseconds: 0) where member.view.pause == nil: ticket.answerOK()
         case .pause(let pause, let milliseconds):
             // A second pause can only lengthen the first, or suspend more commands.
             pauseEnd = max(member.view.pause == nil ? 0 : pauseEnd, member.now + milliseconds)
             if member.view.pause != .all { member.changeView { $0.pause = pause } }
-            ticket.send(.output(.ok))
+            ticket.answerOK()
         case .unpause:
             endPause()
-            ticket.send(.output(.ok))
+            ticket.answerOK()
         }
     }
 

@@ -13,16 +13,12 @@ struct ClusterRequests {
     /// A member that has a leader hears from it sooner.
     private static var contactTimeout: Interval { .milliseconds(100) }
 
-    /// Answers a Sentinel or Cluster command.
+    /// Finds the topology for a Sentinel or Cluster command.
     ///
     /// Many clients give up if they are sent to a dead address, and the leader that this member knows may have just died. So
     /// the reply names only a leader that has confirmed a read after the request arrived.
-    func findLeader(_ question: LeaderQuestion, for view: ClientView, _ ticket: Ticket) {
-        let answer: (MemberID?) -> Void = { [member] leader in
-            ticket.answer {
-                member.topology(ledBy: leader).answer(question, for: view, $0, to: &$1)
-            }
-        }
+    func findLeader(completion: @escaping (Topology) -> Void) {
+        let answer: (MemberID?) -> Void = { [member] in completion(member.topology(ledBy: $0)) }
         probe(timeout: Self.leaderTimeout) { [member] isConfirmed in
             guard isConfirmed else { return answer(nil) }
             member.node.status { status in
@@ -53,8 +49,7 @@ struct ClusterRequests {
 
     /// `CLUSTER MYID`, `SENTINEL MYID`
     func identify(_ ticket: Ticket) {
-        let name = member.status.map { member.topology(ledBy: nil).name(of: $0.member) }
-        ticket.answer { $0.bulk(name ?? member.options.process.runID, to: &$1) }
+        ticket.answer { $0.bulk(member.nodeName ?? member.options.process.runID, to: &$1) }
     }
 
     /// `KV.MEMBER LIST`

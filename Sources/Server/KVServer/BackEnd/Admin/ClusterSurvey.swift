@@ -43,8 +43,9 @@ final class ClusterSurvey {
         of topic: Topic, matching pattern: [UInt8], _ ticket: Ticket,
         _ body: @escaping ([[UInt8]]) -> Void
     ) {
+        guard !others.isEmpty else { return body(pubSub.names(of: topic, matching: pattern)) }
         askOthers(.names(topic, pattern: pattern), ticket) { [pubSub] answers in
-            let own: [[UInt8]] = pubSub.subscribers[topic].names(matching: pattern)
+            let own: [[UInt8]] = pubSub.names(of: topic, matching: pattern)
             guard !answers.isEmpty else { return body(own) }
             var all: Set<[UInt8]> = Set(own)
             for case .bytes(let name) in answers.flatMap(\.elements) { all.insert(name) }
@@ -55,7 +56,7 @@ final class ClusterSurvey {
     /// `PUBSUB NUMPAT`, which counts a pattern once, however many members have it.
     func countPatterns(_ ticket: Ticket) {
         guard !others.isEmpty else {
-            return ticket.send(.output(.number(pubSub.subscribers.patterns.count)))
+            return ticket.send(output: .number(pubSub.subscribers.patterns.count), byteCount: 0)
         }
         names(of: .pattern, matching: Array("*".utf8), ticket) {
             ticket.send(.output(.number($0.count)))
@@ -64,15 +65,27 @@ final class ClusterSurvey {
 
     /// `PUBSUB NUMSUB`
     func countSubscribers(of names: [[UInt8]], _ topic: Topic, _ ticket: Ticket) {
-        askOthers(.counts(topic, names), ticket) { [pubSub] answers in
-            var sums: [Int64] = names.map { Int64(pubSub.subscribers[topic][$0].count) }
-            for answer in answers {
-                for case (let index, .integer(let count)) in zip(names.indices, answer.elements) {
-                    sums[index] &+= count
+        guard !others.isEmpty else { return answerCounts(of: names, topic, adding: [], ticket) }
+        askOthers(.counts(topic, names), ticket) { [self] in
+            answerCounts(of: names, topic, adding: $0.map(\.elements), ticket)
+        }
+    }
+
+    /// - Parameter answers: The counts of each other member.
+    private func answerCounts(
+        of names: [[UInt8]], _ topic: Topic, adding answers: [[KVReply]], _ ticket: Ticket
+    ) {
+        let own: SubscriberIndex = pubSub.subscribers[topic]
+        ticket.answer { writer, out in
+            writer.beginArray(2 * names.count, to: &out)
+            for (index, name) in names.enumerated() {
+                var sum: Int64 = Int64(own[name].count)
+                for answer in answers where index < answer.count {
+                    if case .integer(let count) = answer[index] { sum &+= count }
                 }
+                writer.bulk(name, to: &out)
+                writer.integer(sum, to: &out)
             }
-            let pairs: [KVReply] = zip(names, sums).flatMap { [KVReply.bytes($0), .integer($1)] }
-            ticket.answer { $0.append(.array(pairs), to: &$1) }
         }
     }
 
@@ -81,7 +94,7 @@ final class ClusterSurvey {
         switch question {
         case .list(let words): control.answer(words, kills: false, reply)
         case .names(let topic, let pattern):
-            reply(.array(pubSub.subscribers[topic].names(matching: pattern).map { .bytes($0) }))
+            reply(.array(pubSub.names(of: topic, matching: pattern).map { .bytes($0) }))
         case .counts(let topic, let names):
             reply(.array(names.map { .number(pubSub.subscribers[topic][$0].count) }))
         }

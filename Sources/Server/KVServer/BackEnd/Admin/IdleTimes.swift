@@ -48,34 +48,42 @@ final class IdleTimes {
 
     /// Answers ``GroupQuestion/idleTime(key:database:)``. Returns nil if the group does not serve the key.
     func report(on key: DatabaseKey) -> KVReply? {
+        ownReport(on: key).map { .bytes(.encoding($0)) }
+    }
+
+    private func ownReport(on key: DatabaseKey) -> IdleReport? {
         guard key.database < KVStore.databaseCount else { return nil }
         isInUse = true
         return member.node.inspect { store in
             guard store.slots?.serves(key.slot) != false else { return nil }
             store.fitAccessTimes(isInUse: true)
             let bound: Int64 = Int64(clamping: member.now - completeSince)
-            let report: IdleReport = IdleReport(
+            return IdleReport(
                 milliseconds: store.idleTime(of: key, at: member.clusterTime).map {
                     min($0, bound)
                 },
                 appliedIndex: member.appliedIndex.rawValue, members: members)
-            return .bytes(.encoding(report))
         }
     }
 
     /// Asks one member of the key's group, and then every member that an answer names.
-    func find(for key: DatabaseKey, _ ticket: Ticket) {
+    func find(for key: DatabaseKey, completion: @escaping (KVReply) -> Void) {
         let table: RoutingTable? = member.view.routing
         let group: GroupNumber = table?.map.owners[key.slot].group ?? .directory
         let own: MemberID? = member.status?.member
+        if group == .directory, members.count == 1, members.first == own,
+            let report = ownReport(on: key)
+        {
+            return completion(Self.reply(from: [report]))
+        }
         guard let first = group == .directory ? own : table?[group]?.replicas.first else {
-            return ticket.refuse(Self.unknown(because: "no member of its group is reachable"))
+            return completion(Self.unknown(because: "no member of its group is reachable"))
         }
         var (asked, reports): ([MemberID], [IdleReport]) = ([], [])
         var silent: MemberID?
         let all: Countdown = Countdown {
-            guard let silent else { return ticket.send(.output(Self.reply(from: reports))) }
-            ticket.refuse(Self.unknown(because: "member \(silent) has not reported its reads"))
+            guard let silent else { return completion(Self.reply(from: reports)) }
+            completion(Self.unknown(because: "member \(silent) has not reported its reads"))
         }
         func ask(_ node: MemberID) {
             guard !asked.contains(node) else { return }
@@ -113,7 +121,7 @@ final class IdleTimes {
         return .integer(shortest / 1000)
     }
 
-    private static func unknown(because reason: String) -> String {
-        "TRYAGAIN the key's idle time is unknown, because \(reason): retry"
+    private static func unknown(because reason: String) -> KVReply {
+        .error(KVError("TRYAGAIN the key's idle time is unknown, because \(reason): retry"))
     }
 }

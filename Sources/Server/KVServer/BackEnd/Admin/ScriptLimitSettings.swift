@@ -44,8 +44,8 @@ final class ScriptLimitSettings {
             others.forEach(apply)
             guard let groups = member.groups, groups.map != nil,
                 others.contains(where: { if case .maximumMemory = $0 { true } else { false } })
-            else { return ticket.send(.output(.ok)) }
-            return groups.awaitLocalReplicas { ticket.send(.output(.ok)) }
+            else { return ticket.answerOK() }
+            return groups.awaitLocalReplicas { ticket.answerOK() }
         }
         if let refusal { return ticket.refuse(refusal) }
         configured = Update(
@@ -59,7 +59,7 @@ final class ScriptLimitSettings {
                 )
             }
             others.forEach(apply)
-            guard member.groups?.map != nil else { return ticket.send(.output(.ok)) }
+            guard member.groups?.map != nil else { return ticket.answerOK() }
             // The definitions that are published have to include this entry.
             catchUp { [member] in member.groups?.start(.publish(.groups, .ok), ticket) }
         }

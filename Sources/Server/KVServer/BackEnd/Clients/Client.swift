@@ -17,6 +17,8 @@ final class Client {
     var chain: RequestChain = RequestChain()
     /// The latest request that the ``SessionGate`` has held.
     var sessionCheck: (reply: UInt32, state: SessionCheck)?
+    /// See ``Notice/subscribesAlso(_:)``.
+    var furtherSubscriptions: [[UInt8]] = []
     var backupDownload: BackupDownload?
     /// The parts of a large command that have arrived from another node.
     var upload: LargeRequest?
@@ -39,6 +41,8 @@ final class Client {
     private var inTransit = UnacknowledgedBytes()
     /// The memory for long commands that the front end has been granted, and does not report as its own yet.
     private var grantsInTransit = UnacknowledgedBytes()
+    /// The part of `inTransit` that answers batched admin requests.
+    private var batchedInTransit: UnacknowledgedBytes = UnacknowledgedBytes()
     private var isScheduled = false
     private var awaitsAcknowledgement = false
     private var isPaused = false
@@ -118,6 +122,20 @@ final class Client {
         outbox.awaitAcknowledgement(for: self)
     }
 
+    /// Starts a batched admin request, unless the client has `limit` bytes of output. No memory is reserved for its reply.
+    ///
+    /// Messages in transit do not count, because a busy subscriber always has some.
+    func startBatched(limit: Int, _ start: () -> Step) -> Step {
+        let transit: Int = transitBytes
+        guard limitedOutputBytes - transit + batchedInTransit.count(in: outbox.sequence) < limit
+        else {
+            awaitOutput()
+            return .wait
+        }
+        defer { batchedInTransit.add(transitBytes - transit, to: outbox.sequence) }
+        return start()
+    }
+
     func acknowledged() {
         awaitsAcknowledgement = false
         schedule()
@@ -170,7 +188,7 @@ final class Client {
             // A large request from another node is empty until it starts.
             if let user, details?.large?.count != 0,
                 unsafe details?.large?.withBytes({ unsafe request.isPermitted(for: user, $0) })
-                    ?? request.isPermitted(for: user, bytes)
+                    ?? details?.permitsBatched(user, bytes) ?? request.isPermitted(for: user, bytes)
             {
                 unsafe kept.append(request, details, bytes)
             } else {
@@ -265,6 +283,8 @@ struct Ticket {
     }
 
     func answer(_ buffer: [UInt8]) { send(.buffer(buffer), byteCount: buffer.count) }
+
+    func answerOK() { client.send(.ok, number: reply, byteCount: 0) }
 
     /// Completes the request without a reply from the back end.
     func confirm() { client.send(.encoded(0..<0), number: reply, byteCount: 0) }

@@ -37,6 +37,7 @@ final class PubSub {
     /// Subscribes a client after a linearizable read, so that it gets no earlier message, however far behind this member is.
     func subscribe(to topic: Topic, _ names: [[UInt8]], _ ticket: Ticket) {
         let begin = { [self] in
+            let names: [[UInt8]] = names + exchange(&ticket.client.furtherSubscriptions, with: [])
             if ticket.client.wantsEvents {
                 list(ticket.client, in: topic, names)
                 if ticket.client.outbox.isLink {
@@ -77,6 +78,11 @@ final class PubSub {
     func list(_ client: Client, in topic: Topic, _ names: [[UInt8]]) {
         for name in names { subscribers[topic].add(client, to: name) }
         report(names, topic)
+    }
+
+    /// The names with subscribers that match a pattern, sorted.
+    func names(of topic: Topic, matching pattern: [UInt8]) -> [[UInt8]] {
+        subscribers[topic].names(matching: pattern)
     }
 
     /// True if a client may get keyspace events.

@@ -9,6 +9,8 @@ struct SubscriberIndex {
 
     /// Each list is sorted by client id, and is not empty.
     private var subscribers: [[UInt8]: [Client]] = [:]
+    /// All names in order; nil if they have changed since they were last listed.
+    private var sortedNames: [[UInt8]]?
     /// The names, if they are patterns.
     private var patternIndex: PatternIndex?
 
@@ -23,6 +25,7 @@ struct SubscriberIndex {
     mutating func add(_ client: Client, to name: [UInt8]) {
         guard let known = subscribers.index(forKey: name) else {
             subscribers[name] = [client]
+            sortedNames = nil
             if KeyEvents.areMeant(by: name) { keyEventNames += 1 }
             patternIndex?.insert(name)
             return
@@ -39,13 +42,20 @@ struct SubscriberIndex {
         subscribers.values[known].remove(at: index)
         guard subscribers.values[known].isEmpty else { return }
         subscribers.remove(at: known)
+        sortedNames = nil
         if KeyEvents.areMeant(by: name) { keyEventNames -= 1 }
         patternIndex?.remove(name)
     }
 
     /// The names that match a pattern, sorted.
-    func names(matching pattern: [UInt8]) -> [[UInt8]] {
-        subscribers.keys.filter { GlobPattern.matches($0, pattern) }.sorted(by: Self.isBefore)
+    mutating func names(matching pattern: [UInt8]) -> [[UInt8]] {
+        guard pattern == [UInt8(ascii: "*")] else {
+            return subscribers.keys.filter { GlobPattern.matches($0, pattern) }.sorted(
+                by: Self.isBefore)
+        }
+        let all: [[UInt8]] = sortedNames ?? subscribers.keys.sorted(by: Self.isBefore)
+        sortedNames = all
+        return all
     }
 
     /// The patterns that match a channel, sorted.

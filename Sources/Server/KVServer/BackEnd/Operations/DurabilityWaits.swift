@@ -10,7 +10,8 @@ internal import Raft
 final class DurabilityWaits {
     /// A client that waits until enough members have an entry.
     private struct Waiter {
-        let ticket: Ticket
+        let client: Client
+        let completion: (KVReply) -> Void
         let request: DurabilityRequest
         let index: LogIndex
         /// Milliseconds on the monotonic clock.
@@ -39,16 +40,18 @@ final class DurabilityWaits {
         self.writes = writes
     }
 
-    func begin(_ request: DurabilityRequest, _ ticket: Ticket) {
+    func begin(
+        _ request: DurabilityRequest, for client: Client, completion: @escaping (KVReply) -> Void
+    ) {
         // For a client without writes, the count covers everything that it can have read.
         // On a link, another connection may have made its writes in a batch.
         let written: LogIndex =
-            ticket.client.outbox.isLink
-            ? max(member.appliedIndex, ticket.client.writes.lastIndex)
-            : ticket.client.writes.lastIndex
+            client.outbox.isLink
+            ? max(member.appliedIndex, client.writes.lastIndex)
+            : client.writes.lastIndex
         waiters.append(
             Waiter(
-                ticket: ticket, request: request,
+                client: client, completion: completion, request: request,
                 index: written == .zero ? member.appliedIndex : written,
                 deadline: request.milliseconds.map { $0 == 0 ? 0 : member.now + $0 + 1 } ?? .max))
         (interval, nextQuery, nextCheck) = (1, 0, 0)
@@ -106,12 +109,12 @@ final class DurabilityWaits {
         let request: DurabilityRequest = waiter.request
         let isMet: Bool =
             count >= request.otherMembers && (isOnOwnDisk || request.needsOwnDisk != true)
-        guard isMet || member.now >= waiter.deadline || !waiter.ticket.client.wantsEvents else {
+        guard isMet || member.now >= waiter.deadline || !waiter.client.wantsEvents else {
             return false
         }
         let others: KVReply = .integer(Int64(count))
         let both: KVReply = .array([.integer(isOnOwnDisk ? 1 : 0), others])
-        waiter.ticket.send(.output(request.needsOwnDisk == nil ? others : both))
+        waiter.completion(request.needsOwnDisk == nil ? others : both)
         return true
     }
 

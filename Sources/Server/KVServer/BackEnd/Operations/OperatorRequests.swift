@@ -16,6 +16,14 @@ final class OperatorRequests {
     private let dataLimit: DataLimit
     /// The earliest time at which `MEMORY PURGE` starts another trim, in milliseconds.
     private var nextPurge: UInt64 = 0
+    private var measured: (moment: Moment, report: MemoryReport)?
+
+    /// When a ``MemoryReport`` was made.
+    private struct Moment: Equatable {
+        let time: MonotonicTime
+        let index: LogIndex
+        let limit: Int?
+    }
 
     init(
         _ member: MemberState, _ memory: ClientMemory, _ reads: ReadBatcher, _ writes: WriteBatcher,
@@ -35,10 +43,11 @@ final class OperatorRequests {
         switch request {
         case .slowCommands(let count):
             ticket.answer { $0.append(diagnostics.slowLog.latest(count), to: &$1) }
-        case .slowLogLength: ticket.send(.output(.integer(Int64(diagnostics.slowLog.count))))
+        case .slowLogLength:
+            ticket.send(output: .integer(Int64(diagnostics.slowLog.count)), byteCount: 0)
         case .resetSlowLog:
             diagnostics.slowLog.removeAll()
-            ticket.send(.output(.ok))
+            ticket.answerOK()
         case .latestLatencies: ticket.answer { $0.append(diagnostics.latency.latest, to: &$1) }
         case .latencyAdvice: ticket.answer { $0.verbatim(diagnostics.latency.advice, to: &$1) }
         case .latencyHistory(let event):
@@ -49,7 +58,7 @@ final class OperatorRequests {
             }
             ticket.answer { $0.verbatim(graph, to: &$1) }
         case .resetLatencies(let events):
-            ticket.send(.output(.integer(Int64(diagnostics.latency.reset(events)))))
+            ticket.send(output: .integer(Int64(diagnostics.latency.reset(events))), byteCount: 0)
         case .histograms(let calls):
             ticket.answer { diagnostics.statistics.appendHistograms(of: calls, with: $0, to: &$1) }
         case .monitor: monitors.add(ticket)
@@ -65,8 +74,9 @@ final class OperatorRequests {
         case .saveInBackground(let reply):
             saves.saveNode(nil)
             ticket.answer { $0.simpleString(reply, to: &$1) }
-        case .lastSave: ticket.send(.output(.integer(saves.lastSave)))
-        case .wait(let request): waits.begin(request, ticket)
+        case .lastSave: ticket.send(output: .integer(saves.lastSave), byteCount: 0)
+        case .wait(let request):
+            waits.begin(request, for: ticket.client) { ticket.send(.output($0)) }
         case .memory(let question): answer(question, ticket)
         }
     }
@@ -82,10 +92,17 @@ final class OperatorRequests {
         waits.learn(items)
     }
 
+    /// Measuring asks the kernel, so an iteration does it only once, unless the data or its limit changes.
+    private var report: MemoryReport {
+        let moment: Moment = Moment(
+            time: member.time, index: member.appliedIndex, limit: dataLimit.configured)
+        if let measured, measured.moment == moment { return measured.report }
+        let new: MemoryReport = member.node.inspect { MemoryReport(member, $0, memory, dataLimit) }
+        measured = (moment, new)
+        return new
+    }
+
     private func answer(_ question: MemoryQuestion, _ ticket: Ticket) {
-        var report: MemoryReport {
-            member.node.inspect { MemoryReport(member, $0, memory, dataLimit) }
-        }
         switch question {
         case .stats:
             let databases: [DatabaseFigures] = member.node.inspect {
@@ -99,7 +116,7 @@ final class OperatorRequests {
                 nextPurge = member.now + 1000
                 member.options.process.services.releaseMemory?()
             }
-            ticket.send(.output(.ok))
+            ticket.answerOK()
         }
     }
 }

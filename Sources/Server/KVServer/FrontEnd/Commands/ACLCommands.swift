@@ -11,7 +11,7 @@ enum ACLCommands {
     /// `ACL SETUSER | DELUSER | GETUSER | LIST | USERS | DRYRUN | WHOAMI | CAT | GENPASS | LOG | HELP`
     static func acl(_ arguments: RequestArguments, on connection: Connection) -> Step {
         let count = arguments.count
-        let word = arguments.string(at: 1).lowercased()
+        let word = arguments.keyword(at: 1)
         switch word {
         case "setuser" where count >= 3:
             return setUser(arguments.bytes(at: 2), arguments.all(from: 3), on: connection)
@@ -21,27 +21,29 @@ enum ACLCommands {
                 return connection.refuse("ERR The 'default' user cannot be removed")
             }
             return propose("kv.deluser", names, on: connection)
-        case "getuser" where count == 3: return ask(.user(arguments.bytes(at: 2)), on: connection)
-        case "list" where count == 2: return ask(.rules, on: connection)
-        case "users" where count == 2: return ask(.names, on: connection)
+        case "getuser" where count == 3:
+            return connection.inquire(.users(.user(arguments.bytes(at: 2))), arguments)
+        case "list" where count == 2: return connection.inquire(.users(.rules), arguments)
+        case "users" where count == 2: return connection.inquire(.users(.names), arguments)
         case "dryrun" where count >= 4: return dryRun(arguments, on: connection)
         case "whoami" where count == 2:
             let name = connection.login.user?.name ?? User.defaultName
             return connection.answer { $0.bulk(name, to: &$1) }
         case "cat" where count <= 3: return listCategories(arguments, on: connection)
         case "genpass" where count <= 3: return generatePassword(arguments, on: connection)
-        case "log" where count == 2: return connection.ask(.refusals(count: 10))
+        case "log" where count == 2: return connection.batch(.refusals(count: 10), arguments)
         case "log" where count == 3:
+            // In a batch it could wait, and then remove the denials of later commands.
             if arguments.matches(2, "RESET") { return connection.ask(.resetRefusals) }
             guard let number = arguments.integer(at: 2) else {
                 return connection.refuse(.notAnInteger)
             }
-            return connection.ask(.refusals(count: Int(max(0, number))))
+            return connection.batch(.refusals(count: Int(max(0, number))), arguments)
         case "load", "save":
             return connection.refuse(
                 "ERR This Redis instance is not configured to use an ACL file. kvd needs none: it replicates users and stores them with the data"
             )
-        case "help" where count == 2: return connection.answer(lines: help)
+        case "help" where count == 2: return connection.answer(encoded: help)
         case "setuser", "deluser", "getuser", "list", "users", "dryrun", "whoami", "help":
             return connection.refuse(ErrorText.wrongArity("acl|\(word)"))
         case "cat", "log", "genpass":
@@ -50,11 +52,6 @@ enum ACLCommands {
             )
         case _: return connection.refuse(ErrorText.unknownSubcommand(arguments, of: "ACL"))
         }
-    }
-
-    /// No memory is reserved for the reply, so a connection has one such question at a time.
-    private static func ask(_ question: UserQuestion, on connection: Connection) -> Step {
-        connection.replies.isSettled ? connection.send(.users(question)) : .wait
     }
 
     /// `CONFIG SET requirepass password` changes the default user on all members, so it needs the right to do that.
@@ -183,7 +180,7 @@ enum ACLCommands {
         return connection.answer { $0.bulk(String(draw((count + 1) / 2).prefix(count)), to: &$1) }
     }
 
-    private static let help = [
+    private static let help: [UInt8] = ReplyWriter.encode(lines: [
         "ACL <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
         "CAT [<category>]", "    List all command categories, or the commands in one category.",
         "DELUSER <username> [<username> ...]", "    Delete users and close their connections.",
@@ -197,5 +194,5 @@ enum ACLCommands {
         "USERS", "    List the names of all users.",
         "WHOAMI", "    Return the username of the current connection.",
         "HELP", "    Prints this help.",
-    ]
+    ])
 }

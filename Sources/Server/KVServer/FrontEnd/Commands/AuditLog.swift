@@ -3,64 +3,84 @@
 internal import KVStateMachine
 internal import RESP
 
-/// Formats one line for each administrative command, without secrets. It owns nothing.
+/// Makes an ``AuditRecord`` for each administrative command. It owns nothing.
 enum AuditLog {
     private static var maximumWords: Int { 64 }
     private static var maximumWordBytes: Int { 128 }
 
-    /// Sends the line for a command to the back end, unless the command changes nothing.
+    /// Sends the record for a command to the back end, unless the command changes nothing.
     @inline(never)
     static func record(_ arguments: RequestArguments, on connection: Connection, isRefused: Bool) {
         guard isAdministrative(arguments) else { return }
-        let user = connection.login.user?.name ?? Array("-".utf8)
+        let isACL: Bool = arguments.matches(0, "ACL")
         // A mistyped rule or the value of an unknown parameter may be a secret too.
-        let mayHaveSecret =
-            isRefused && arguments.matches(0, "ACL") && arguments.matches(1, "SETUSER")
+        let mayHaveSecret: Bool =
+            isRefused && isACL && arguments.matches(1, "SETUSER")
             || arguments.matches(0, "CONFIG")
                 && (isRefused
                     || (2..<arguments.count).contains { arguments.matches($0, "REQUIREPASS") })
         // The payload of `RESTORE` is a user's value.
-        let count = mayHaveSecret || arguments.matches(0, "RESTORE") ? 3 : maximumWords
-        let words = (0..<min(arguments.count, count)).map { index in
-            index == 0
-                ? arguments.string(at: 0).uppercased()
-                : escaped(arguments.bytes(at: index), isUserRule: arguments.matches(0, "ACL"))
+        let count: Int = mayHaveSecret || arguments.matches(0, "RESTORE") ? 3 : maximumWords
+        var command: [UInt8] = []
+        command.reserveCapacity(64)
+        unsafe append(arguments[0], isUserRule: false, to: &command)
+        for index in command.indices where 0x61...0x7A ~= command[index] { command[index] -= 0x20 }
+        for index in 1..<min(arguments.count, count) {
+            command.append(UInt8(ascii: " "))
+            unsafe append(arguments[index], isUserRule: isACL, to: &command)
         }
-        let line =
-            "audit: user=\(escaped(user)) client=\(connection.info.address)"
-            + (isRefused ? " refused: " : " ") + words.joined(separator: " ")
-            + (arguments.count > count ? " …" : "")
-        connection.log(.audit(line), byteCount: line.utf8.count)
+        if arguments.count > count { command += " …".utf8 }
+        connection.chargeQueue(command.count)
+        connection.context.outbox.send(
+            AuditRecord(
+                user: connection.login.user.map { text(of: $0.name) } ?? "-",
+                client: connection.info.address, isRefused: isRefused, command: command))
     }
 
     private static func isAdministrative(_ arguments: RequestArguments) -> Bool {
-        let word = arguments.count > 1 ? arguments.string(at: 1).lowercased() : ""
-        return switch (arguments.string(at: 0).lowercased(), word) {
-        case ("acl", _): word == "setuser" || word == "deluser"
-        case ("config", _): word == "set"
-        case ("kv.member", "relay"): arguments.count > 4 && arguments.matches(4, "KILL")
-        case ("kv.member", _): word != "list" && word != "canstop"
-        case ("kv.group", "upload"): arguments.count == 5 && arguments.matches(4, "")
-        case ("kv.group", _): !["list", "status", "select"].contains(word)
+        func has(_ word: StaticString) -> Bool { arguments.count > 1 && arguments.matches(1, word) }
+        return switch arguments.keyword(at: 0) {
+        case "acl": has("SETUSER") || has("DELUSER")
+        case "config": has("SET")
+        case "slowlog", "commandlog", "latency": has("RESET")
+        case "role", "lastsave", "module", "replconf": false
+        case "kv.member" where has("RELAY"): arguments.count > 4 && arguments.matches(4, "KILL")
+        case "kv.member": !has("LIST") && !has("CANSTOP")
+        case "kv.group" where has("UPLOAD"): arguments.count == 5 && arguments.matches(4, "")
+        case "kv.group": !has("LIST") && !has("STATUS") && !has("SELECT")
         // A backup is read in many parts.
-        case ("kv.snapshot", "read"): arguments.count > 3 && arguments.matches(3, "0")
-        case ("kv.scrub", _), ("kv.clock", _), ("kv.region", _): word != "status"
+        case "kv.snapshot" where has("READ"): arguments.count > 3 && arguments.matches(3, "0")
+        case "kv.scrub", "kv.clock", "kv.region": !has("STATUS")
         // A standby polls many times a second.
-        case ("kv.ship", _): false
-        case ("slowlog", _), ("commandlog", _), ("latency", _): word == "reset"
-        case ("role", _), ("lastsave", _), ("module", _), ("replconf", _): false
+        case "kv.ship": false
         case _: true
         }
     }
 
-    /// A word without passwords, spaces or control characters.
-    private static func escaped(_ word: [UInt8], isUserRule: Bool = false) -> String {
-        if isUserRule, let index = word.firstIndex(where: "<>#!".utf8.contains) {
-            return escaped(Array(word[...index])) + "…"
+    private static func text(of name: [UInt8]) -> String {
+        guard name.count > maximumWordBytes || !name.allSatisfy(isPrintable) else {
+            return String(decoding: name, as: UTF8.self)
         }
-        let text = word.prefix(maximumWordBytes).map { byte in
-            0x21...0x7E ~= byte ? String(UnicodeScalar(byte)) : "\\x" + String(byte, radix: 16)
-        }.joined()
-        return word.count > maximumWordBytes ? text + "…" : text
+        var escaped: [UInt8] = []
+        unsafe name.withUnsafeBytes { unsafe append($0, isUserRule: false, to: &escaped) }
+        return String(decoding: escaped, as: UTF8.self)
     }
+
+    /// Appends a word without passwords, spaces or control characters.
+    private static func append(
+        _ word: UnsafeRawBufferPointer, isUserRule: Bool, to out: inout [UInt8]
+    ) {
+        for index in 0..<min(word.count, maximumWordBytes) {
+            let byte: UInt8 = unsafe word[index]
+            if isPrintable(byte) {
+                out.append(byte)
+            } else {
+                out += ("\\x" + String(byte, radix: 16)).utf8
+            }
+            if isUserRule, "<>#!".utf8.contains(byte) { return out += "…".utf8 }
+        }
+        if word.count > maximumWordBytes { out += "…".utf8 }
+    }
+
+    private static func isPrintable(_ byte: UInt8) -> Bool { 0x21...0x7E ~= byte }
 }

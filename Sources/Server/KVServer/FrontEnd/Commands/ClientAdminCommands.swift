@@ -17,7 +17,7 @@ enum ClientAdminCommands {
 
     /// `CLIENT PAUSE milliseconds [WRITE | ALL]`
     static func pause(_ arguments: RequestArguments, on connection: Connection) -> Step {
-        let word = arguments.count == 4 ? arguments.string(at: 3).lowercased() : "all"
+        let word = arguments.count == 4 ? arguments.keyword(at: 3) : "all"
         guard let pause = ClientPause(rawValue: word) else {
             return connection.refuse("ERR CLIENT PAUSE mode must be WRITE or ALL")
         }
@@ -28,12 +28,15 @@ enum ClientAdminCommands {
         guard !timeout.addingReportingOverflow(connection.context.clusterTime).overflow else {
             return connection.refuse("ERR timeout is out of range")
         }
-        return change(.pause(pause, milliseconds: UInt64(timeout)), arguments, on: connection)
+        let request: ClientRequest = .pause(pause, milliseconds: UInt64(timeout))
+        // A pause without a duration can only make a current one suspend more commands.
+        let affectsNone: Bool = timeout == 0 && connection.context.view.pause == nil
+        return change(request, isAwaited: !affectsNone, arguments, on: connection)
     }
 
     /// `CLIENT UNPAUSE`
     static func unpause(_ arguments: RequestArguments, on connection: Connection) -> Step {
-        change(.unpause, arguments, on: connection)
+        change(.unpause, isAwaited: connection.context.view.pause != nil, arguments, on: connection)
     }
 
     /// Runs a survey on the connections of one front end.
@@ -79,21 +82,24 @@ enum ClientAdminCommands {
             if action == .list, connection.context.options.clientScope == .cluster, !isHTTP {
                 return connection.ask(.clientsOfCluster(survey, words: arguments.all(from: 0)))
             }
-            let request: ClientRequest = .survey(survey)
-            guard action != .list else { return connection.ask(.clients(request)) }
-            return change(request, arguments, on: connection)
+            guard action != .list else { return connection.inquire(.clients(survey), arguments) }
+            return change(.survey(survey), isAwaited: true, arguments, on: connection)
         } catch {
             return connection.refuse(error.text)
         }
     }
 
-    /// Sends a request that the connection's later commands wait for, and records it in the audit log.
+    /// Sends a request, and records it in the audit log.
+    /// - Parameter isAwaited: True if the connection's later commands have to wait for it.
     private static func change(
-        _ request: ClientRequest, _ arguments: RequestArguments, on connection: Connection
+        _ request: ClientRequest, isAwaited: Bool, _ arguments: RequestArguments,
+        on connection: Connection
     ) -> Step {
-        guard case .done = connection.ask(.clients(request), then: .changeLoad) else {
-            return .wait
-        }
+        let step: Step =
+            isAwaited
+            ? connection.ask(.clients(request), then: .changeLoad)
+            : connection.batch(.clients(request), arguments)
+        guard step == .done else { return .wait }
         AuditLog.record(arguments, on: connection, isRefused: false)
         return .done
     }

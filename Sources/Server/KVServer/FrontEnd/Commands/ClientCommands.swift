@@ -9,9 +9,9 @@ enum ClientCommands {
     /// `CLIENT subcommand [argument …]`
     static func client(_ arguments: RequestArguments, on connection: Connection) -> Step {
         connection.info.view.noteDataCommand()
-        let word = arguments.string(at: 1).lowercased()
+        let word = arguments.keyword(at: 1)
         switch (word, arguments.count) {
-        case ("help", 2): return connection.answer(lines: help)
+        case ("help", 2): return connection.answer(encoded: help)
         case ("id", 2):
             let id = Int64(connection.info.id)
             return connection.answer { $0.integer(id, to: &$1) }
@@ -66,7 +66,7 @@ enum ClientCommands {
     /// False for the subcommands whose effect must not begin before `EXEC`. `CLIENT` runs when it is queued.
     static func isAllowedInTransaction(_ arguments: RequestArguments) -> Bool {
         !["kill", "pause", "unpause", "reply", "tracking"].contains(
-            arguments.string(at: 1).lowercased())
+            arguments.keyword(at: 1))
     }
 
     /// The letters of the `flags` field of `CLIENT LIST`, in Redis' order.
@@ -172,7 +172,7 @@ enum ClientCommands {
         }
         guard let id = arguments.unsigned(at: 2) else { return connection.refuse(.notAnInteger) }
         guard connection.router != nil else {
-            return connection.ask(.unblock(clientID: id, withError: isError))
+            return connection.batch(.unblock(clientID: id, withError: isError), arguments)
         }
         let survey: ClientSurvey = ClientSurvey(
             action: .unblock(withError: isError), filter: ClientFilter(id: id),
@@ -180,7 +180,7 @@ enum ClientCommands {
         return connection.ask(.clients(.survey(survey)))
     }
 
-    private static let help = [
+    private static let help: [UInt8] = ReplyWriter.encode(lines: [
         "CLIENT <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
         "CACHING (YES|NO)",
         "    Track the keys of the next command in OPTIN mode, or not in OPTOUT mode.",
@@ -217,5 +217,5 @@ enum ClientCommands {
         "    Unblock the specified blocked client.",
         "UNPAUSE", "    End the pause of this member's clients.",
         "HELP", "    Prints this help.",
-    ]
+    ])
 }

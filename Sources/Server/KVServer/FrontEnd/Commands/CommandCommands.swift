@@ -7,8 +7,8 @@ internal import RESP
 enum CommandCommands {
     /// `COMMAND [COUNT | INFO [name …] | DOCS [name …] | LIST [FILTERBY …] | GETKEYS … | GETKEYSANDFLAGS …]`
     static func command(_ arguments: RequestArguments, on connection: Connection) -> Step {
-        guard arguments.count > 1 else { return describe(CommandDescription.all, on: connection) }
-        let word = arguments.string(at: 1).lowercased()
+        guard arguments.count > 1 else { return describeAll(on: connection) }
+        let word = arguments.keyword(at: 1)
         guard let subcommand = CommandDescription.named("command|" + word) else {
             return connection.refuse(ErrorText.unknownSubcommand(arguments, of: "COMMAND"))
         }
@@ -20,10 +20,8 @@ enum CommandCommands {
         case "count":
             return connection.answer { $0.integer(Int64(CommandDescription.all.count), to: &$1) }
         case "list": return listCommands(arguments, on: connection)
-        case "info" where names.isEmpty: return describe(CommandDescription.all, on: connection)
-        case "info":
-            return describe(
-                names.map { CommandDescription.named(arguments.string(at: $0)) }, on: connection)
+        case "info" where names.isEmpty: return describeAll(on: connection)
+        case "info": return describe(arguments, on: connection)
         case "docs":
             let named = names.compactMap {
                 unsafe connection.context.commands.find(arguments[$0])?.id.spec
@@ -43,13 +41,24 @@ enum CommandCommands {
         arguments.matches(1, "GETKEYS") || arguments.matches(1, "GETKEYSANDFLAGS")
     }
 
-    private static func describe(_ commands: [CommandDescription?], on connection: Connection)
-        -> Step
-    {
+    private static func describeAll(on connection: Connection) -> Step {
         connection.answer { writer, out in
-            writer.beginArray(commands.count, to: &out)
-            for command in commands {
-                if let command { writer.append(command, to: &out) } else { writer.null(to: &out) }
+            writer.beginArray(CommandDescription.all.count, to: &out)
+            out += EncodedDescriptions.of(writer.version).all
+        }
+    }
+
+    /// `COMMAND INFO name [name …]`
+    private static func describe(_ arguments: RequestArguments, on connection: Connection) -> Step {
+        connection.answer { writer, out in
+            let descriptions: EncodedDescriptions = .of(writer.version)
+            writer.beginArray(arguments.count - 2, to: &out)
+            for index in 2..<arguments.count {
+                if let bytes = descriptions[arguments.keyword(at: index)] {
+                    out += bytes
+                } else {
+                    writer.null(to: &out)
+                }
             }
         }
     }
@@ -64,7 +73,7 @@ enum CommandCommands {
                 return connection.refuse(ErrorText.syntax)
             }
             if arguments.matches(3, "ACLCAT") {
-                let category = CommandCategories(named: arguments.string(at: 4).lowercased()) ?? []
+                let category = CommandCategories(named: arguments.keyword(at: 4)) ?? []
                 commands.removeAll { $0.categories.isDisjoint(with: category) }
             } else if arguments.matches(3, "PATTERN"), unsafe arguments[4].count <= 1024 {
                 let pattern = arguments.bytes(at: 4)

@@ -13,16 +13,18 @@ enum ConfigCommands {
     /// `CONFIG GET pattern [pattern …] | SET parameter value [parameter value …] | RESETSTAT`
     static func config(_ arguments: RequestArguments, on connection: Connection) -> Step {
         connection.info.view.noteDataCommand()
-        let word = arguments.string(at: 1).lowercased()
+        let word = arguments.keyword(at: 1)
         switch word {
         case "get" where arguments.count > 2:
-            return connection.ask(.getConfig(patterns: arguments.all(from: 2)))
+            let patterns: [[UInt8]] = arguments.all(from: 2)
+            return AdminRequest.readsLoggedConfig(patterns)
+                ? connection.ask(.getConfig(patterns: patterns))
+                : connection.batch(.getConfig(patterns: patterns), arguments)
         case "set" where arguments.count == 4 && arguments.matches(2, "REQUIREPASS"):
             return ACLCommands.setDefaultPassword(arguments.bytes(at: 3), on: connection)
         case "set" where arguments.count >= 4: return set(arguments, on: connection)
         case "resetstat" where arguments.count == 2:
-            guard connection.replies.isSettled else { return .wait }
-            return connection.ask(.setConfig([.resetStatistics]), then: .changeLoad)
+            return send([.resetStatistics], arguments, on: connection)
         case "get", "set", "resetstat":
             return connection.refuse(ErrorText.wrongArity("config|" + word))
         case _: return connection.refuse(ErrorText.unknownSubcommand(arguments, of: "CONFIG"))
@@ -35,7 +37,7 @@ enum ConfigCommands {
         var seen: [ConfigParameter] = []
         var changes: [ConfigChange] = []
         for index in stride(from: 2, to: arguments.count, by: 2) {
-            let name: String = arguments.string(at: index).lowercased()
+            let name: String = arguments.keyword(at: index)
             if name == "requirepass" {
                 return connection.refuse(
                     ErrorText.configFailed(name, "set it in a command of its own"))
@@ -58,6 +60,17 @@ enum ConfigCommands {
                 return connection.refuse(ErrorText.configFailed(name, error.reason))
             }
         }
+        return send(changes, arguments, on: connection)
+    }
+
+    /// The changes apply to the connection's later commands, and not to its earlier ones.
+    private static func send(
+        _ changes: [ConfigChange], _ arguments: RequestArguments, on connection: Connection
+    ) -> Step {
+        if changes.allSatisfy(\.concernsOnlyBackEnd) {
+            return connection.batch(.setConfig(changes), arguments)
+        }
+        guard connection.replies.isSettled else { return .wait }
         return connection.ask(.setConfig(changes), then: .changeLoad)
     }
 

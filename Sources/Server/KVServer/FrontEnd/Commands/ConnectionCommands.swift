@@ -129,7 +129,6 @@ enum ConnectionCommands {
 
     /// `RESET`
     static func reset(_ connection: Connection) -> Step {
-        guard connection.awaited == nil else { return .wait }
         connection.endSubscriptions()
         OperatorCommands.stopMonitoring(connection)
         TransactionCommands.end(on: connection)

@@ -11,6 +11,11 @@ enum ContainerCommands {
     /// These commands explain each of their subcommands themselves.
     private static let withOwnHelp: [String] = ["acl", "client", "pubsub"]
 
+    /// The replies to `HELP` by ``CommandID/place``.
+    private static let helpReplies: [[UInt8]] = CommandID.all.map {
+        isContainer($0) ? ReplyWriter.encode(lines: help(for: $0.spec)) : []
+    }
+
     static func isContainer(_ id: CommandID) -> Bool { containers[Int(id.place)] }
 
     /// True if ``run(_:_:on:)`` handles the command.
@@ -29,19 +34,19 @@ enum ContainerCommands {
         }
         return id.name == "object" && arguments.matches(1, "FREQ")
             || id.name == "memory"
-                && MemoryQuestion(rawValue: arguments.string(at: 1).lowercased()) != nil
+                && MemoryQuestion(rawValue: arguments.keyword(at: 1)) != nil
     }
 
     @inline(never)
     static func run(_ id: CommandID, _ arguments: RequestArguments, on connection: Connection)
         -> Step
     {
-        let word: String = arguments.string(at: 1).lowercased()
+        let word: String = arguments.keyword(at: 1)
         guard arguments.count == (word == "freq" || word == "idletime" ? 3 : 2) else {
             return connection.refuse(ErrorText.wrongArity("\(id.name)|\(word)"))
         }
         if let question = MemoryQuestion(rawValue: word) {
-            return connection.ask(.operations(.memory(question)))
+            return connection.batch(.operations(.memory(question)), arguments)
         }
         if word == "idletime" { return askIdleTime(arguments, in: id.database, on: connection) }
         guard word == "help" else {
@@ -49,19 +54,17 @@ enum ContainerCommands {
                 "ERR access frequency not tracked. The LFU policies of kvd evict the least recently used keys; use OBJECT IDLETIME"
             )
         }
-        return connection.answer(lines: help(for: id.spec))
+        return connection.answer(encoded: helpReplies[Int(id.place)])
     }
 
-    /// It runs alone, so that it sees the connection's earlier commands and none of its later ones.
     private static func askIdleTime(
         _ arguments: RequestArguments, in database: UInt8, on connection: Connection
     ) -> Step {
         guard unsafe arguments[2].count <= KVStore.maximumKeyBytes else {
             return connection.refuse(KVError.tooLarge(limit: KVStore.maximumKeyBytes))
         }
-        guard connection.replies.isSettled else { return .wait }
-        return connection.ask(
-            .idleTime(DatabaseKey(arguments.bytes(at: 2), in: database)), then: .changeLoad)
+        return connection.inquire(
+            .idleTime(DatabaseKey(arguments.bytes(at: 2), in: database)), arguments)
     }
 
     private static func help(for spec: CommandSpec) -> [String] {

@@ -21,7 +21,8 @@ enum DataCommands {
         let start = context.outbox.payload.bytes.count
         let isRead = if case .read = id.kind { true } else { false }
         if isRead, connection.replies.logCommandCount == 0 {
-            encode(arguments, to: &context.outbox.payload)
+            // The store validates the arguments when it answers.
+            EncodedArguments.write(arguments, from: 1, to: &context.outbox.payload)
             var id: CommandID = id
             if let caller = caller(of: id, on: connection) {
                 id.hasCaller = true
@@ -92,17 +93,5 @@ enum DataCommands {
     @inline(__always)
     static func caller(of id: CommandID, on connection: Connection) -> User? {
         connection.login.isRestricted && id.needsCaller ? connection.login.user : nil
-    }
-
-    /// Appends the arguments of a read, each after its length. The store validates them when it answers.
-    @inline(__always)
-    private static func encode(_ arguments: RequestArguments, to writer: inout ByteWriter) {
-        unsafe writer.write(upTo: arguments.extent) { free in
-            var end = 0
-            for index in 1..<arguments.count {
-                end = unsafe CommandCall.write(arguments[index], to: free, at: end)
-            }
-            return end
-        }
     }
 }

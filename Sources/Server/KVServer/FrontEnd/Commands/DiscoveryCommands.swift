@@ -10,16 +10,18 @@ enum DiscoveryCommands {
     static func sentinel(_ arguments: RequestArguments, on connection: Connection) -> Step {
         connection.info.view.noteSentinelCommand()
         let question: LeaderQuestion
-        switch (arguments.string(at: 1).lowercased(), arguments.count) {
-        case ("myid", 2): return connection.ask(.nodeID)
-        case ("masters", 2): return ask(.masters, on: connection)
+        switch (arguments.keyword(at: 1), arguments.count) {
+        case ("myid", 2): return connection.batch(.nodeID, arguments)
+        case ("masters", 2): return ask(.masters, arguments, on: connection)
         case ("get-master-addr-by-name", 3): question = .masterAddress
         case ("master", 3): question = .master
         case ("replicas", 3), ("slaves", 3): question = .replicas
         case ("sentinels", 3): question = .sentinels
         case _: return connection.refuse(ErrorText.unknownSubcommand(arguments, of: "SENTINEL"))
         }
-        if arguments.string(at: 2) == Topology.masterName { return ask(question, on: connection) }
+        if arguments.string(at: 2) == Topology.masterName {
+            return ask(question, arguments, on: connection)
+        }
         if question == .masterAddress { return connection.answer { $0.nullArray(to: &$1) } }
         return connection.refuse("ERR No such master with that name")
     }
@@ -31,21 +33,21 @@ enum DiscoveryCommands {
         {
             return step
         }
-        switch (arguments.string(at: 1).lowercased(), arguments.count) {
+        switch (arguments.keyword(at: 1), arguments.count) {
         case ("keyslot", 3):
             let slot = KeySlot.of(arguments.bytes(at: 2))
             return connection.answer { $0.integer(Int64(slot), to: &$1) }
-        case ("slots", 2): return ask(.slots, on: connection)
-        case ("shards", 2): return ask(.shards, on: connection)
+        case ("slots", 2): return ask(.slots, arguments, on: connection)
+        case ("shards", 2): return ask(.shards, arguments, on: connection)
         case ("nodes", 2):
             // StackExchange.Redis sends this to every server. If it gets an answer, it may switch to cluster mode, where it
             // refuses other databases and commands on keys of different slots.
             if isStackExchange(connection.info) {
                 return connection.refuse("ERR This instance has cluster support disabled")
             }
-            return ask(.nodes, on: connection)
-        case ("info", 2): return connection.ask(.clusterInfo)
-        case ("myid", 2): return connection.ask(.nodeID)
+            return ask(.nodes, arguments, on: connection)
+        case ("info", 2): return connection.batch(.clusterInfo, arguments)
+        case ("myid", 2): return connection.batch(.nodeID, arguments)
         case _: return connection.refuse(ErrorText.unknownSubcommand(arguments, of: "CLUSTER"))
         }
     }
@@ -67,7 +69,7 @@ enum DiscoveryCommands {
             if case .error(let error) = reply { return connection.refuse(error) }
             return connection.answer { $0.append(reply, to: &$1) }
         }
-        let word: String = arguments.string(at: 1).lowercased()
+        let word: String = arguments.keyword(at: 1)
         let lists: [String: LeaderQuestion] = ["slots": .slots, "shards": .shards, "nodes": .nodes]
         if let question = lists[word] {
             if arguments.count == 2, let step = Redirection.answer(question, on: connection) {
@@ -97,9 +99,11 @@ enum DiscoveryCommands {
         }
     }
 
-    private static func ask(_ question: LeaderQuestion, on connection: Connection) -> Step {
+    private static func ask(
+        _ question: LeaderQuestion, _ arguments: RequestArguments, on connection: Connection
+    ) -> Step {
         Redirection.answer(question, on: connection)
-            ?? connection.ask(.leader(question, connection.info.view))
+            ?? connection.inquire(.leader(question, connection.info.view), arguments)
     }
 
     /// Its default connection name has the form `host(SE.Redis-v2.6.66)`.

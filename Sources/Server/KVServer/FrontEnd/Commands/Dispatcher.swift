@@ -109,6 +109,11 @@ enum Dispatcher {
             {
                 return ContainerCommands.run(id, arguments, on: connection)
             }
+            if id.isScripting, case .none = identity,
+                let step = ScriptingQueries.start(id, arguments, on: connection)
+            {
+                return step
+            }
         }
         if let router = connection.router,
             let step = SlotDispatcher.prepare(id, arguments, on: connection, router, as: identity)
@@ -206,7 +211,7 @@ enum Dispatcher {
         case .time: return connection.ask(.time)
         case .hash: return connection.ask(.stateHash)
         case .age: return connection.ask(.stateAge)
-        case .role: return connection.ask(.role(connection.info.view))
+        case .role: return connection.batch(.role(connection.info.view), arguments)
         case .clock: return MemberCommands.clock(arguments, on: connection)
         case .scrub: return MemberCommands.scrub(arguments, on: connection)
         case .region: return RegionCommands.region(arguments, on: connection)
@@ -233,16 +238,40 @@ extension RequestArguments {
     /// The argument as an integer that is not negative.
     func unsigned(at index: Int) -> UInt64? { integer(at: index).flatMap { UInt64(exactly: $0) } }
 
+    /// The argument with its ASCII letters in lowercase. `String.lowercased()` would take longer than most commands.
+    func keyword(at index: Int) -> String {
+        let bytes: UnsafeRawBufferPointer = unsafe self[index]
+        return unsafe String(unsafeUninitializedCapacity: bytes.count) { text in
+            for offset in 0..<bytes.count {
+                let byte: UInt8 = unsafe bytes[offset]
+                unsafe text[offset] = 0x41...0x5A ~= byte ? byte + 0x20 : byte
+            }
+            return bytes.count
+        }
+    }
+
     /// Copies of the arguments from an index on.
     func all(from start: Int) -> [[UInt8]] { (start..<count).map { bytes(at: $0) } }
 }
 
 extension Connection {
-    /// Answers with a list of simple strings, as `HELP` does.
-    func answer(lines: [String]) -> Step {
-        answer { writer, out in
+    /// Answers with bytes that are already in the connection's version of RESP.
+    func answer(encoded reply: [UInt8]) -> Step { answer { $1 += reply } }
+}
+
+extension ReplyWriter {
+    /// Encodes a list of simple strings, as for `HELP`. The result is the same in RESP2 and RESP3.
+    static func encode(lines: [String]) -> [UInt8] {
+        ReplyWriter().encode { writer, out in
             writer.beginArray(lines.count, to: &out)
             for line in lines { writer.simpleString(line, to: &out) }
         }
+    }
+
+    /// The bytes that `write` appends.
+    func encode(_ write: (ReplyWriter, inout [UInt8]) -> Void) -> [UInt8] {
+        var bytes: [UInt8] = []
+        write(self, &bytes)
+        return bytes
     }
 }

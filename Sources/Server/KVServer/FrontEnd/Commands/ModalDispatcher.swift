@@ -4,13 +4,20 @@ internal import KVStateMachine
 internal import RESP
 internal import Raft
 
-/// Wraps the ``Dispatcher`` while `CLIENT PAUSE`, `CLIENT REPLY` or `CLIENT TRACKING` applies to a connection, so that
+/// Wraps the ``Dispatcher`` while `CLIENT PAUSE` or one of the ``ConnectionModes`` applies to a connection, so that
 /// these features cost other connections nothing. It owns nothing.
 enum ModalDispatcher {
     @inline(never)
     static func execute(_ arguments: RequestArguments, on connection: Connection) -> Step {
         let context = connection.context
         let command = unsafe context.commands.find(arguments[0])?.id
+        if let change = connection.modes.subscriptionChange,
+            change.command != command?.place || change.batch != context.outbox.sequence.current
+        {
+            connection.modes.subscriptionChange = nil
+            connection.input.awaitsReply = true
+            return .wait
+        }
         if let pause = context.view.pause, isSuspended(command, arguments, by: pause, connection) {
             connection.input.isSuspended = true
             return .wait

@@ -23,7 +23,7 @@ enum OperatorCommands {
         case .rewriteLog:
             let reply: String = "Background append only file rewriting started"
             return askInOrder(.saveInBackground(reply: reply), on: connection)
-        case .lastSave: return connection.ask(.operations(.lastSave))
+        case .lastSave: return connection.batch(.operations(.lastSave), arguments)
         case .wait: return wait(arguments, needsOwnDisk: nil, on: connection)
         case .waitForDisks:
             guard let local = arguments.integer(at: 1) else {
@@ -32,7 +32,7 @@ enum OperatorCommands {
             guard 0...1 ~= local else {
                 return connection.refuse("ERR value is out of range, value must between 0 and 1")
             }
-            return wait(arguments.suffix(from: 1), needsOwnDisk: local == 1, on: connection)
+            return wait(arguments, needsOwnDisk: local == 1, on: connection)
         case .module:
             let modules: ModuleList = ModuleList(supports: connection.context.view.supports)
             return connection.answer { modules.write(with: $0, to: &$1) }
@@ -56,10 +56,22 @@ enum OperatorCommands {
     private static func subcommandError(_ id: CommandID, _ arguments: RequestArguments) -> [UInt8]?
     {
         guard ContainerCommands.isContainer(id) else { return nil }
-        guard let subcommand = CommandDescription.named(id.name + "|" + arguments.string(at: 1))
-        else { return ErrorText.unknownSubcommand(arguments, of: id.name.uppercased()) }
-        return subcommand.accepts(argumentCount: arguments.count)
-            ? nil : Array(ErrorText.wrongArity(subcommand.name).utf8)
+        let call: CallID = CallObserver.identify(id, arguments)
+        guard let arity = call.subcommandArity else {
+            return ErrorText.unknownSubcommand(arguments, of: id.name.uppercased())
+        }
+        let isAccepted: Bool = arity < 0 ? arguments.count >= -arity : arguments.count == arity
+        return isAccepted ? nil : Array(ErrorText.wrongArity(call.name).utf8)
+    }
+
+    /// Sends a request about the slow log or the latency spikes, which include the connection's earlier commands.
+    private static func batch(
+        _ request: OperatorRequest, _ arguments: RequestArguments, on connection: Connection
+    ) -> Step {
+        // With such a low threshold, batched commands count as slow too. The front end logs them when they are answered.
+        let logsAll: Bool = 0..<1000 ~= connection.context.meter.slowMicroseconds
+        guard !logsAll || connection.replies.isSettled else { return .wait }
+        return connection.batch(.operations(request), arguments)
     }
 
     /// Sends a request once the connection's earlier commands have finished.
@@ -78,7 +90,7 @@ enum OperatorCommands {
                     + " Try SLOWLOG HELP.")
         }
         guard let request = slowLogRequest(arguments) else { return connection.refuse(badCount) }
-        return askInOrder(request, on: connection)
+        return batch(request, arguments, on: connection)
     }
 
     /// `COMMANDLOG GET count type | LEN type | RESET type`. The logs of large requests and replies are always off.
@@ -86,7 +98,7 @@ enum OperatorCommands {
     {
         guard let request = slowLogRequest(arguments) else { return connection.refuse(badCount) }
         let type: Int = arguments.count - 1
-        if arguments.matches(type, "SLOW") { return askInOrder(request, on: connection) }
+        if arguments.matches(type, "SLOW") { return batch(request, arguments, on: connection) }
         guard arguments.matches(type, "LARGE-REQUEST") || arguments.matches(type, "LARGE-REPLY")
         else {
             return connection.refuse(
@@ -111,15 +123,16 @@ enum OperatorCommands {
 
     /// `LATENCY LATEST | HISTORY event | GRAPH event | RESET [event …] | HISTOGRAM [command …] | DOCTOR`
     private static func latency(_ arguments: RequestArguments, on connection: Connection) -> Step {
-        let names: [String] = (2..<arguments.count).map { arguments.string(at: $0).lowercased() }
+        let names: [String] = (2..<arguments.count).map { arguments.keyword(at: $0) }
         let events: [LatencyEvent] = names.compactMap { LatencyEvent(rawValue: $0) }
         let request: OperatorRequest
-        switch arguments.string(at: 1).lowercased() {
+        switch arguments.keyword(at: 1) {
         case "latest": request = .latestLatencies
         case "doctor": request = .latencyAdvice
         case "reset": request = .resetLatencies(names.isEmpty ? LatencyEvent.allCases : events)
         case "histogram":
-            request = .histograms(names.isEmpty ? nil : names.compactMap(CallID.named))
+            let calls: [CallID]? = names.isEmpty ? nil : names.compactMap(CallID.named)
+            return askInOrder(.histograms(calls), on: connection)
         case "history":
             guard let event = events.first else {
                 return connection.answer { $0.beginArray(0, to: &$1) }
@@ -132,7 +145,7 @@ enum OperatorCommands {
             }
             request = .latencyGraph(event)
         }
-        return askInOrder(request, on: connection)
+        return batch(request, arguments, on: connection)
     }
 
     private static func monitor(_ connection: Connection) -> Step {
@@ -141,15 +154,18 @@ enum OperatorCommands {
         return step
     }
 
-    /// - Parameter arguments: Any word, the number of other members, and the timeout.
+    /// - Parameter arguments: They end with the number of other members and the timeout.
     private static func wait(
         _ arguments: RequestArguments, needsOwnDisk: Bool?, on connection: Connection
     ) -> Step {
-        if needsOwnDisk != nil, arguments.unsigned(at: 1) == nil {
+        let first: Int = arguments.count - 2
+        if needsOwnDisk != nil, arguments.unsigned(at: first) == nil {
             return connection.refuse("ERR value is out of range, must be positive")
         }
-        guard let count = arguments.integer(at: 1) else { return connection.refuse(.notAnInteger) }
-        guard let timeout = arguments.integer(at: 2) else {
+        guard let count = arguments.integer(at: first) else {
+            return connection.refuse(.notAnInteger)
+        }
+        guard let timeout = arguments.integer(at: first + 1) else {
             return connection.refuse("ERR timeout is not an integer or out of range")
         }
         guard timeout >= 0 else { return connection.refuse("ERR timeout is negative") }
@@ -159,6 +175,9 @@ enum OperatorCommands {
         let request = DurabilityRequest(
             needsOwnDisk: needsOwnDisk, otherMembers: count, milliseconds: milliseconds)
         connection.calls.current |= CallStamp.untimed
+        if count <= 0, connection.router == nil {
+            return connection.inquire(.durability(request), arguments)
+        }
         return askInOrder(.wait(request), then: .blocking(byteCount: 0), on: connection)
     }
 

@@ -6,37 +6,64 @@ internal import RESP
 /// Handles the commands that change or list subscriptions, including `KV.WATCH`. It owns nothing.
 ///
 /// A change waits for all earlier replies, so that no message overtakes them, and later commands wait for the change.
+/// Further calls of the same command join the change until its batch is sent, and are confirmed with it.
 enum PubSubCommands {
     /// `SUBSCRIBE channel [channel …]`, `PSUBSCRIBE pattern [pattern …]`, `SSUBSCRIBE channel [channel …]`
     static func subscribe(to topic: Topic, _ arguments: RequestArguments, on connection: Connection)
         -> Step
     {
-        guard connection.replies.isSettled else { return .wait }
+        let joins: Bool = connection.modes.subscriptionChange != nil
+        guard joins || connection.replies.isSettled else { return .wait }
         guard connection.canCollect(arguments.extent + arguments.count * Subscriptions.overhead)
         else { return connection.refuse(ErrorText.tooManySubscriptions) }
         let (added, reply) = connection.subscriptions.add(
             arguments.all(from: 1), to: topic, ReplyWriter(version: connection.version))
         connection.updateUsage()
+        if joins { return join(.subscribesAlso(added), arguments, reply, on: connection) }
         if connection.router?.forwards == true { connection.notify(.forwards) }
         // The directory's back end counts the subscribers of all groups for `PUBSUB`.
         if case .slot = connection.router?.next.target {
             connection.notify(.subscribed(topic, added))
         }
-        return connection.send(.subscribe(topic, added), then: .confirmSubscriptions(reply))
+        return change(.subscribe(topic, added), of: topic, reply, on: connection)
     }
 
     /// `UNSUBSCRIBE [channel …]`, `PUNSUBSCRIBE [pattern …]`, `SUNSUBSCRIBE [channel …]`
     static func unsubscribe(
         from topic: Topic, _ arguments: RequestArguments, on connection: Connection
     ) -> Step {
-        guard connection.replies.isSettled else { return .wait }
+        let joins: Bool = connection.modes.subscriptionChange != nil
+        guard joins || connection.replies.isSettled else { return .wait }
         let names =
             arguments.count > 1 ? arguments.all(from: 1) : connection.subscriptions.all(topic)
         let (removed, reply) = connection.subscriptions.remove(
             names, from: topic, ReplyWriter(version: connection.version))
         if removed.isEmpty { return connection.answer { $1 += reply } }
+        if joins { return join(.unsubscribed(topic, removed), arguments, reply, on: connection) }
         connection.router?.events.repeatToGroups(.unsubscribed(topic, removed))
-        return connection.send(.unsubscribe(topic, removed), then: .confirmSubscriptions(reply))
+        return change(.unsubscribe(topic, removed), of: topic, reply, on: connection)
+    }
+
+    private static func change(
+        _ request: OtherRequest, of topic: Topic, _ reply: [UInt8], on connection: Connection
+    ) -> Step {
+        let step: Step = connection.send(request, then: .confirmSubscriptions(reply))
+        // The shard channels of a sharded cluster belong to different groups.
+        guard topic != .shardChannel || connection.router == nil else { return step }
+        connection.modes.subscriptionChange = (
+            connection.calls.current, connection.context.outbox.sequence.current
+        )
+        connection.input.awaitsReply = false
+        return step
+    }
+
+    /// The reply is sent right behind that of the change, so no message comes between them.
+    private static func join(
+        _ notice: Notice, _ arguments: RequestArguments, _ reply: [UInt8], on connection: Connection
+    ) -> Step {
+        connection.chargeQueue(arguments.extent)
+        connection.notify(notice)
+        return connection.answer(encoded: reply)
     }
 
     /// `KV.WATCH [PREFIX prefix] [SINCE revision | SINCE NOW]`
@@ -80,23 +107,27 @@ enum PubSubCommands {
     /// `PUBSUB CHANNELS [pattern] | NUMSUB [channel …] | NUMPAT | SHARDCHANNELS [pattern] | SHARDNUMSUB [channel …] | HELP`
     static func pubsub(_ arguments: RequestArguments, on connection: Connection) -> Step {
         let count = arguments.count
-        let word = arguments.string(at: 1).lowercased()
+        let word = arguments.keyword(at: 1)
         let topic: Topic = word.hasPrefix("shard") ? .shardChannel : .channel
+        func ask(_ request: AdminRequest) -> Step {
+            connection.context.options.clientScope == .member
+                ? connection.batch(request, arguments) : connection.ask(request)
+        }
         switch word {
         case "channels" where count <= 3, "shardchannels" where count <= 3:
             let pattern = count == 3 ? arguments.bytes(at: 2) : [UInt8(ascii: "*")]
-            return connection.ask(.channels(topic, pattern: pattern))
+            return ask(.channels(topic, pattern: pattern))
         case "numsub", "shardnumsub":
-            return connection.ask(.subscriberCounts(topic, arguments.all(from: 2)))
-        case "numpat" where count == 2: return connection.ask(.patternCount)
-        case "help" where count == 2: return connection.answer(lines: help)
+            return ask(.subscriberCounts(topic, arguments.all(from: 2)))
+        case "numpat" where count == 2: return ask(.patternCount)
+        case "help" where count == 2: return connection.answer(encoded: help)
         case "channels", "shardchannels", "numpat", "help":
             return connection.refuse(ErrorText.wrongArity("pubsub|" + word))
         case _: return connection.refuse(ErrorText.unknownSubcommand(arguments, of: "PUBSUB"))
         }
     }
 
-    private static let help = [
+    private static let help: [UInt8] = ReplyWriter.encode(lines: [
         "PUBSUB <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
         "CHANNELS [<pattern>]",
         "    Return the channels that clients have subscribed to (see --client-scope).",
@@ -108,5 +139,5 @@ enum PubSubCommands {
         "SHARDNUMSUB [<shardchannel> ...]",
         "    Return how many of them have subscribed to each shard channel.",
         "HELP", "    Prints this help.",
-    ]
+    ])
 }

@@ -21,7 +21,7 @@ enum TrackingCommands {
     /// `CLIENT TRACKING ON|OFF [REDIRECT id] [PREFIX prefix …] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]`
     static func tracking(_ arguments: RequestArguments, on connection: Connection) -> Step {
         // The change waits for the earlier replies, so that each read is tracked under one set of options.
-        guard connection.replies.isSettled else { return .wait }
+        guard connection.replies.awaitsOnlyBatched else { return .wait }
         do throws(ClientCommandError) {
             let options = try options(arguments)
             if arguments.matches(2, "OFF") {
@@ -42,11 +42,27 @@ enum TrackingCommands {
             guard addedBytes == 0 || connection.canCollect(addedBytes) else {
                 throw ClientCommandError(ErrorText.tooManySubscriptions)
             }
-            return connection.send(
-                .track(settings), byteCount: settings.byteCount, then: .track(settings))
+            return start(settings, arguments, on: connection)
         } catch {
             return connection.refuse(error.text)
         }
+    }
+
+    /// Later commands wait only if the back end may refuse the settings, or if groups have to get them too.
+    private static func start(
+        _ settings: TrackingSettings, _ arguments: RequestArguments, on connection: Connection
+    ) -> Step {
+        guard settings.redirect == nil, connection.router == nil else {
+            guard connection.replies.isSettled else { return .wait }
+            return connection.send(
+                .track(settings), byteCount: settings.byteCount, then: .track(settings))
+        }
+        guard connection.mayBatch else { return .wait }
+        // The keys of later reads travel as notices, which would overtake a request that waits.
+        connection.log(.tracking(.started(settings)), byteCount: settings.byteCount)
+        connection.startTracking(settings)
+        connection.updateUsage()
+        return connection.batch(.confirmNotices, arguments)
     }
 
     /// `CLIENT CACHING YES|NO`

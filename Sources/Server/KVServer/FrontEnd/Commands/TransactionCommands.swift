@@ -11,7 +11,7 @@ enum TransactionCommands {
     static func multi(on connection: Connection) -> Step {
         if connection.transaction.isQueuing { return connection.refuse(ErrorText.multiInMulti) }
         // The watched keys come first.
-        guard connection.awaited == nil else { return .wait }
+        guard connection.transaction.pendingWatches.isEmpty else { return .wait }
         connection.transaction.begin()
         return connection.answerOK()
     }
@@ -61,7 +61,6 @@ enum TransactionCommands {
     }
 
     static func unwatch(on connection: Connection) -> Step {
-        guard connection.awaited == nil else { return .wait }
         end(on: connection)
         return connection.answerOK()
     }
@@ -69,20 +68,21 @@ enum TransactionCommands {
     /// `WATCH key [key …]` reads the keys' revisions, which the store compares when it applies `EXEC`.
     static func watch(_ arguments: RequestArguments, on connection: Connection) -> Step {
         if connection.transaction.isQueuing { return connection.refuse(ErrorText.watchInMulti) }
-        guard connection.awaited == nil else { return .wait }
         let keys = arguments.all(from: 1)
         guard keys.allSatisfy({ $0.count <= KVStore.maximumKeyBytes }) else {
             return connection.refuse(.tooLarge(limit: KVStore.maximumKeyBytes))
         }
         let byteCount = keys.reduce(0) { $0 + $1.count + ConnectionTransaction.bytesPerWatchedKey }
-        guard connection.canCollect(byteCount) else {
-            return connection.refuse(ErrorText.tooMuchCollected)
+        let pendingBytes: Int = connection.transaction.pendingWatches.byteCount
+        guard connection.canCollect(byteCount + pendingBytes) else {
+            return pendingBytes > 0 ? .wait : connection.refuse(ErrorText.tooMuchCollected)
         }
         let database = connection.database
         defer { connection.updateUsage() }
+        connection.transaction.pendingWatches.add(
+            keys, in: database, byteCount: byteCount, as: connection.replies.mark.number)
         return connection.send(
-            .revisions(database: database, keys: keys, .linearizable), byteCount: byteCount,
-            then: .watchKeys(keys, database: database))
+            .revisions(database: database, keys: keys, .linearizable), byteCount: byteCount)
     }
 
     /// `KV.REVISION key`, for clients that keep no connection between reading a key and changing it.

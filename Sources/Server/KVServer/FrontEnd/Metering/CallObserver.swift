@@ -70,10 +70,8 @@ enum CallObserver {
     @inline(never)
     static func identify(_ command: CommandID, _ arguments: RequestArguments) -> CallID {
         let whole = CallID(index: command.place)
-        guard arguments.count > 1, ContainerCommands.isContainer(command),
-            unsafe arguments[1].count <= 32
-        else { return whole }
-        return CallID.named(command.name + "|" + arguments.string(at: 1).lowercased()) ?? whole
+        guard arguments.count > 1, ContainerCommands.isContainer(command) else { return whole }
+        return unsafe CallID.subcommand(arguments[1], of: command) ?? whole
     }
 
     /// Keeps the words of the request that is sent next, if counting them in its encoding would take long.

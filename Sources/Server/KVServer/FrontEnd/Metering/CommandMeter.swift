@@ -101,7 +101,13 @@ final class CommandMeter {
     {
         if let kept = connection.calls.summary, kept.reply == number { return kept.words }
         let command: CommandID = slot.stamp.call.command
-        guard command.kind == .read || command.kind == .write else {
+        if slot.kind == .batched,
+            let bytes = history.bytes(at: slot.requestPosition, count: slot.requestBytes),
+            let words = EncodedArguments.words(in: bytes), !words.isEmpty
+        {
+            return CommandSummary.slowLog.words(of: words)
+        }
+        guard command.kind == .read || command.kind == .write, slot.kind != .batched else {
             return slot.stamp.call.name.uppercased().split(separator: "|").map { Array($0.utf8) }
         }
         guard let bytes = history.bytes(at: slot.requestPosition, count: slot.requestBytes),

@@ -3,7 +3,7 @@
 internal import RESP
 
 extension Connection {
-    /// Applies the settings of `CLIENT TRACKING ON`, which the back end has accepted.
+    /// Applies the settings of `CLIENT TRACKING ON`, which the back end has accepted or cannot refuse.
     func startTracking(_ settings: TrackingSettings) {
         let tracking = modes.tracking ?? ConnectionTracking(settings, user: login.user)
         tracking.settings = settings

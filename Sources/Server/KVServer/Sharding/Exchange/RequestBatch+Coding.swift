@@ -75,7 +75,7 @@ extension Notice {
         case .operationEnded: writer.write(tag: 11, slot)
         case .requestPart(let part): writer.write(tag: 14, slot, part)
         case .largeTurn(let isWanted): writer.write(tag: 15, slot, isWanted)
-        case .wantsMemory, .loanReturned, .forwards, .denied, .audit, .monitored,
+        case .wantsMemory, .loanReturned, .forwards, .denied, .subscribesAlso, .monitored,
             .stoppedMonitoring, .inputEnded,
             .subscribed:
             preconditionFailure("a notice for the directory on a link")

@@ -31,7 +31,8 @@ struct RouterEvents {
             router.unblocking.take()?.completion(false)
         case .connected, .forwards, .backlog, .wantsMemory, .largeTurn, .requestPart, .loanReturned,
             .subscribed,
-            .unsubscribed, .tracking, .denied, .audit, .monitored, .stoppedMonitoring, .chain,
+            .unsubscribed, .tracking, .denied, .subscribesAlso, .monitored, .stoppedMonitoring,
+            .chain,
             .lockedChain, .breakChain, .operationEnded:
             return
         }

@@ -115,12 +115,14 @@ struct RoutedCommand {
         let isQueuing: Bool = connection.transaction.isQueuing
         switch own {
         case .watch where !isQueuing:
+            // Different groups reply in any order, and a later outcome for a key replaces an earlier one.
+            guard connection.transaction.pendingWatches.isEmpty else { return .wait }
             guard case .slot(let slot) = databaseSlot.map(SlotUse.slot) ?? slots(of: arguments)
             else {
                 guard allowsSeveralSlots else { return reject(KVError.crossSlot.message) }
-                return connection.awaited != nil ? .wait : routeByKeys() ?? joinSeveralSlots()
+                return routeByKeys() ?? joinSeveralSlots()
             }
-            return connection.awaited != nil ? .wait : route(to: slot) ?? join(slot)
+            return route(to: slot) ?? join(slot)
         case .revision:
             let slot: UInt16 = unsafe databaseSlot ?? KeySlot.of(arguments[1])
             return isQueuing ? join(slot) : route(to: slot)
