@@ -34,8 +34,8 @@ from script import Skipped, run, say, target
 
 THRESHOLDS = Path(__file__).with_name("thresholds.json")
 TOLERANCE = 1.03
-#: Timers allocate at a fixed rate, so the total of a measurement varies with its duration.
-TIMER_ALLOCATIONS = 1000
+#: The error of the correction for timers, in allocations for a whole measurement.
+TIMER_ALLOCATIONS = 500
 
 
 @dataclass(frozen=True)
@@ -106,8 +106,8 @@ def measure(program: str, names: list[str], profiles: Path | None) -> dict[str, 
                 count = workload.depth * workload.batches
                 send(connection, workload, 50, min(20, count // 50))
                 work = partial(send, connection, workload, workload.depth, workload.batches)
-                # Timers and the scheduler add to a count, most of all without a pipeline.
-                # They never subtract, so the lowest count is the best estimate.
+                # The scheduler adds to a count, most of all without a pipeline.
+                # It never subtracts, so the lowest count is the best estimate.
                 rounds = 3 if workload.depth == 1 else 2
                 counts = [counter.count(work, count, keep(name)) for _ in range(rounds)]
                 costs[name] = min(counts, key=lambda cost: cost.instructions)

@@ -3,6 +3,7 @@
 
 import re
 import subprocess
+import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -14,6 +15,7 @@ import environment
 from cluster import Cluster, expect
 
 ALLOCATORS = {"malloc", "calloc", "realloc", "posix_memalign", "aligned_alloc"}
+IDLE_SECONDS = 5
 
 
 @dataclass(frozen=True)
@@ -31,13 +33,28 @@ class Counter:
         self.port: int = cluster.leader(timeout=30).client_port
         self._cluster = cluster
         self._dumps = 0
+        self._idle: tuple[Cost, float] | None = None
 
     def count(self, work: Callable[[], object], operations: int, keep: Path | None = None) -> Cost:
-        """Runs `work`. With `keep`, writes the profiles to KEEP.leader, KEEP.follower-1 and so on."""
+        """Runs `work`, and subtracts what idle members would have spent on timers in that time.
+
+        With `keep`, writes the profiles to KEEP.leader, KEEP.follower-1 and so on.
+        """
+        self._idle = self._idle or self._total(lambda: time.sleep(IDLE_SECONDS), None)
+        idle, idle_seconds = self._idle
+        total, seconds = self._total(work, keep)
+        share = seconds / idle_seconds
+        return Cost(
+            (total.instructions - share * idle.instructions) / operations,
+            (total.allocations - share * idle.allocations) / operations,
+        )
+
+    def _total(self, work: Callable[[], object], keep: Path | None) -> tuple[Cost, float]:
+        """Returns all that the members spent during `work`, and the seconds that were counted."""
         leader = self._cluster.leader(timeout=30)
-        self._control("--zero")
+        start = self._control("--zero")
         work()
-        self._control("--dump")
+        end = self._control("--dump")
         self._dumps += 1
         expect(self._cluster.leader(timeout=30) is leader, "the leader changed")
         instructions = allocations = 0
@@ -47,11 +64,14 @@ class Counter:
             allocations += _allocations(text)
             if keep:
                 Path(f"{keep}.{f'follower-{index}' if index else 'leader'}").write_text(text)
-        return Cost(instructions / operations, allocations / operations)
+        return Cost(instructions, allocations), end - start
 
-    def _control(self, action: str) -> None:
+    def _control(self, action: str) -> float:
+        """Returns the mean time at which the members, one after the other, took the action."""
         pids = [str(member.process.pid) for member in self._cluster.members]
+        start = time.monotonic()
         subprocess.run(["callgrind_control", action, *pids], check=True, capture_output=True)
+        return (start + time.monotonic()) / 2
 
 
 @contextmanager
@@ -62,7 +82,7 @@ def counter(program: str, nodes: Cluster | None = None) -> Iterator[Counter]:
         for member in cluster.members:
             output = f"--callgrind-out-file={cluster.folder}/count-{member.id}"
             member.command = ["valgrind", "--tool=callgrind", output, program]
-            # Rare heartbeats keep the counts nearly independent of the machine's speed.
+            # Rare heartbeats keep the correction for timers small.
             member.environment |= {"KVD_ELECTION_TIMEOUT": "5000", "KVD_IO_THREADS": "0"}
         cluster.start(timeout=120)
         yield Counter(cluster)
