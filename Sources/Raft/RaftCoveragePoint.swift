@@ -13,13 +13,14 @@ package enum RaftCoveragePoint: String, CaseIterable, Sendable {
     case changeClosedInDoubt, changeUnanswered, changeUncommitted, changeOverwritten
     case skipInDoubt
 
-    /// A follower drops the queued messages of a leader that is cut off.
+    /// A follower starts to drop the delayed messages of a leader behind a congested link, so that it can elect
+    /// another.
     case delayedLeaderIgnored
-    /// A disk error during a start hides that a snapshot is damaged.
+    /// A starting member has found a damaged snapshot and then hits an I/O error, so it reports only the I/O error.
     case diskErrorBesideDamage
-    /// A member keeps its older snapshot, although it needs the space, because the newest is damaged.
+    /// A member that needs disk space does not delete its older snapshot, because the newest one is damaged.
     case olderSnapshotSpared
-    /// A log repair has fetched the entry that follows the snapshot.
+    /// A member that repairs its log has received from a peer the first entry after its own snapshot.
     case repairedAfterSnapshot
 }
 

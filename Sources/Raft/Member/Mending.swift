@@ -11,7 +11,7 @@ package struct Mending: Sendable {
     let founding: Founding
     /// The members to ask for a snapshot while no leader is known.
     private let members: [MemberID]
-    /// The last index that the requested snapshot has to cover.
+    /// The snapshot that repairs this member must cover the log at least through this index.
     let needed: LogIndex
     /// The member to ask for a snapshot: normally the leader, as known from its heartbeats.
     private(set) var leader: MemberID?
@@ -21,12 +21,12 @@ package struct Mending: Sendable {
     var receiver = SnapshotReceiver()
     var repair: LogRepair?
     var lending: LendingLimit = LendingLimit()
-    /// The peers whose release can send missing log entries in a ``LogRepairMessage``.
+    /// The peers that can be asked for missing log entries, because their release supports ``LogRepairMessage``.
     var helpers: [MemberID] = []
     /// How current this member's list of peer addresses is. See ``Member/addressVersion``.
     var addressVersion: LogEnd = .zero
-    /// The index that the snapshot has to cover if it comes from a peer that does not lead, but has compacted the
-    /// missing entries; otherwise nil.
+    /// The index that the requested snapshot must cover while this member, for lack of a leader, asks another peer that
+    /// has compacted the missing entries; otherwise nil.
     private var neededFromPeer: LogIndex?
     /// When to repeat the request for a snapshot. Each part of a snapshot that arrives postpones it.
     private(set) var nextRequest: MonotonicTime
@@ -54,7 +54,8 @@ package struct Mending: Sendable {
     /// Learns the current leader from a heartbeat.
     mutating func heard(_ heartbeat: Heartbeat, from sender: MemberID, at now: MonotonicTime) {
         if sender == leader, heartbeat.term == term { lastHeard = now }
-        // Ignore an implausibly high term. Adopting it would make this member ignore the real leader's heartbeats.
+        // Follow only a newer leader, or any leader if the member is asking a peer that does not lead. Ignore an
+        // implausibly high term: adopting it would make this member ignore the real leader's heartbeats.
         guard heartbeat.term > term || neededFromPeer != nil,
             heartbeat.term.rawValue <= ownTerm.rawValue + RaftCore.termLead
         else { return }
@@ -68,7 +69,8 @@ package struct Mending: Sendable {
         now - lastHeard >= Self.silence && !receiver.hasAllParts
     }
 
-    /// Asks a member that does not lead for its snapshot from now on.
+    /// Directs future snapshot requests to a peer that is not the leader, if no member is sending a snapshot. Call it
+    /// when that peer has compacted the entries that this member's log lacks.
     mutating func askForSnapshot(of peer: MemberID, in peerTerm: Term, at now: MonotonicTime) {
         guard isWithoutSource(at: now), let repair else { return }
         (leader, term, nextRequest, lastHeard) = (peer, peerTerm, now, now)
@@ -194,7 +196,8 @@ extension Member {
         }
     }
 
-    /// Handles a completion from the reader thread during a repair.
+    /// Handles a finished job of the reader thread, such as the write of a received snapshot part, while this member is
+    /// repairing its state.
     mutating func takeWhileMending(_ done: LogReader.Done, at now: Moment) {
         guard case .mending(let mending) = phase else { return }
         switch done {

@@ -29,7 +29,7 @@ extension NodeEvent {
     /// The wording may change in any release. To react to an event, match its case.
     public var message: String { record.message }
 
-    /// The values that belong to ``message``, in a fixed order.
+    /// The named values that describe this event, which a log line shows after ``message``. Their order is fixed.
     public var fields: [Field] {
         record.fields.map { Field(name: $0.name, value: $0.value, isNumber: $0.isNumber) }
     }

@@ -97,6 +97,7 @@ public struct NodeStatus: Sendable, Hashable {
     public var usesLeases: Bool = false
     /// Whether this member leads and currently holds a lease.
     public var holdsLease: Bool = false
-    /// The claims of log shipping receivers on this member's log, and what the member keeps on disk for them.
+    /// The holds that receivers of shipped log entries, such as a standby cluster, have placed on this member's log,
+    /// and what the member keeps on disk because of them.
     public var retention: LogRetentionStatus = LogRetentionStatus()
 }

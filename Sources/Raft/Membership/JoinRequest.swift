@@ -2,7 +2,8 @@
 
 /// A request from a process to be added to the cluster. See ``Transport/acceptJoinRequests(_:)``.
 public struct JoinRequest: Hashable, Sendable {
-    /// Adds the member and passes the result to a callback, once, on any thread.
+    /// A function that adds the requesting process to the cluster, and calls `reply` with the result, once, on any
+    /// thread.
     public typealias Handler =
         @Sendable (
             JoinRequest, _ reply: @escaping @Sendable (Result<Invitation, MembershipError>) -> Void

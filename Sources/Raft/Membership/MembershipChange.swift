@@ -43,7 +43,8 @@ extension Configuration {
         return try draft.configuration()
     }
 
-    /// The joint configuration for the pending change; nil if there is no change, or it is already joint.
+    /// The joint configuration that starts joint consensus for this configuration's pending change of voters; nil if no
+    /// change is pending, or this configuration is already joint.
     package var begun: Configuration? {
         guard let change, !change.isJoint else { return nil }
         return Configuration(
@@ -171,7 +172,8 @@ private struct MembershipDraft {
     }
 
     func configuration() throws(MembershipError) -> Configuration {
-        // New voters that replace others take over together, once all have caught up. Otherwise each joins by itself.
+        // If the changes also remove or demote voters, all new voters get their votes together, once all have caught
+        // up. Otherwise each new voter gets its vote as soon as it has caught up.
         let voters = takesVotes ? voters + newcomers : voters
         let joining = takesVotes ? joining : joining + newcomers
         guard !voters.isEmpty else { throw .noVoterLeft }

@@ -10,7 +10,7 @@ struct Admissions: Sendable {
         let member: MemberID
         var stream: StreamID
         var position: UInt64
-        /// The index of the entry with the member's latest commands; nil once that entry is committed.
+        /// The index of the entry with the commands that the member forwarded last; nil once that entry is committed.
         var awaited: LogIndex?
     }
 
@@ -106,7 +106,7 @@ struct Admissions: Sendable {
 }
 
 extension Forward {
-    /// Checks that the bytes hold exactly `count` command records of the sender's stream.
+    /// Checks that this message of forwarded commands holds exactly `count` records, all with the sender's stream id.
     /// - Returns: Whether this program can decode all of them. The sender may run a newer release.
     fileprivate func check(_ isCommand: CommandCheck) throws(DecodingFailure) -> Bool {
         var isDecodable: Bool = true

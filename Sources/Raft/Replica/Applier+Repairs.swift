@@ -19,7 +19,8 @@ extension Applier where Machine: ~Copyable {
     /// - Returns: Whether more work can be done without waiting.
     @inline(never)
     mutating func exchangeValues(with member: inout Member, at now: Moment) -> Bool {
-        // Without value files, every request is answered immediately, so limit the number of messages per call.
+        // A member without value files answers every request for a value at once, without waiting for its disk. So it
+        // takes only a limited number of messages per call.
         let messages = member.damage.inbox.prefix(values == nil ? ValueDonor.maximumAnswers : .max)
         member.damage.inbox.removeFirst(messages.count)
         for (peer, message) in messages {
@@ -99,8 +100,8 @@ extension Applier where Machine: ~Copyable {
         return false
     }
 
-    /// Fails the paused command, which needs a lost value.
-    /// If the command has already changed the state, the member replays its log without the command.
+    /// Fails the command at which applying has paused, because it needs a value whose copy on disk is lost.
+    /// If the command has already changed the state, the member rebuilds the state by replaying its log without it.
     private mutating func skip(_ command: CommandPosition, _ member: inout Member) {
         guard tiering?.repairs?.abandon(&machine) == true else {
             return member.take(

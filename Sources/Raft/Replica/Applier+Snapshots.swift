@@ -7,9 +7,11 @@ package struct CapturedPart: Sendable {
     /// Produces the bytes. It can be slow, so it is not called on the event loop.
     let bytes: @Sendable () throws(EncodingFailure) -> [UInt8]
     package let progress: CaptureProgress
-    /// The number of metadata bytes before the state machine's bytes; nil unless the machine reads its state from disk.
+    /// The number of metadata bytes that precede the state machine's bytes in the snapshot; nil unless the state
+    /// machine reads its state from the snapshot file.
     var preamble: Int?
-    /// If the snapshot refers to value files, the encoded ``ManifestMark``s that locate addresses and notes in the bytes.
+    /// The encoded ``ManifestMark``s, which tell where this part's bytes hold a value's address or a note for this
+    /// member, instead of literal content; nil unless the snapshot refers to value files.
     var marks: [UInt8]?
 }
 
@@ -24,14 +26,16 @@ struct Capturing {
     var lastPartBytes = 0
     /// The number of metadata bytes that precede the state machine's bytes in the snapshot.
     var preamble = 0
-    /// The rest of the metadata, if it has unfinished large commands. It is handed out in slices, before `written`.
+    /// The snapshot metadata that is not handed out yet, if it includes large commands of which only some parts have
+    /// been applied. That metadata can be long, so it is handed out in slices, before `written`.
     var metadata: (start: ByteWriter, commands: UnfinishedCommands.Encoder)?
     /// True if the capture must be abandoned, because too much has changed since it began or the disk is full.
     var isOverrun = false
-    /// True once the machine has written a whole snapshot manifest, although the values in it may not be durable yet.
+    /// True once the state machine has encoded a whole manifest (a snapshot that refers to value files). The capture
+    /// then only waits for the values in those files to become durable.
     var awaitsValues = false
 
-    /// Takes the next slice of the metadata; nil if only the state machine's bytes remain.
+    /// Encodes and returns the next part of the snapshot's metadata; nil if only the state machine's bytes remain.
     mutating func takeMetadata() -> [UInt8]? {
         guard var (writer, commands) = metadata.take() else { return nil }
         commands.write(upTo: 1 << 20, to: &writer)
@@ -54,8 +58,8 @@ extension Applier where Machine: ~Copyable {
             return nil
         case .room: guard capturing?.isOverrun == true else { return nil }
         case .begin:
-            // End a capture that is left from a failed snapshot.
-            // Its cleanup is deferred work, which can delay the new snapshot.
+            // If an earlier snapshot has failed, end its capture first. The state machine cleans up after a capture in
+            // later slices, so it may not be able to begin the new one yet.
             if capturing != nil { endCapture() }
             guard !isHalfway, machine.canBeginCapture else { return nil }
             guard values?.canBeginSnapshot ?? true else { return nil }
@@ -313,13 +317,14 @@ extension Applier where Machine: ~Copyable {
         var stream = state.stream()
         let applier = try decode(ByteReader(streaming: stream))
         if isKnownUniquelyReferenced(&stream) { return applier }
-        // The state machine has kept its reader to decode later, when a disk error could no longer be reported. So
-        // decode again, from a copy of the whole snapshot in memory.
+        // The state machine has kept a reference to the file's reader in order to decode lazily, when a disk error
+        // could no longer be reported. So decode again, from a copy of the whole snapshot in memory.
         _ = consume applier
         return try decode(ByteReader(try stream.read(0..<stream.count)))
     }
 
-    /// Tells a disk-backed state machine that it can now read its latest capture from the snapshot file.
+    /// Tells a disk-backed state machine that its latest snapshot is on disk, so that it can read that state from the
+    /// snapshot file from now on.
     ///
     /// If an entry is partly applied, this is postponed until the entry is finished.
     package mutating func rest(on state: StoredState) {

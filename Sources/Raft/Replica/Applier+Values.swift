@@ -9,7 +9,8 @@ extension Applier where Machine: ~Copyable {
 
     package var hasValueFiles: Bool { values != nil }
 
-    /// Whether large value files can be deleted as soon as snapshots no longer name them.
+    /// Whether the snapshot in progress, or the next one, will free much disk space, because it no longer refers to
+    /// value files that can then be deleted.
     var hasFilesToFree: Bool { values?.awaitsSnapshot ?? false }
 
     /// Starts to load from disk the values that will be needed by entries that are being appended to the log.

@@ -7,7 +7,8 @@
 package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
     /// The table of client sessions, which records the commands that have been executed.
     package var sessions: SessionTable { holder.table }
-    /// The commands that were skipped, until the log entries that decide to skip them are applied.
+    /// The commands that were failed instead of executed, for example because they crash members. Each stays listed
+    /// until the later log entry that records the decision to skip it is applied.
     package var skipped: [CommandPosition] { holder.skipped }
     let holder: ApplierState
     /// The versions of the state machine's and the framework's behavior under which entries are applied now.
@@ -24,11 +25,12 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
     let steps: Int
     /// The entry that is partly applied, if any.
     var begun: Begun?
-    /// The progress within a partly applied log shipping entry, by which a standby follows another cluster; nil if none.
+    /// On a standby, the progress within a partly applied entry that carries data from the source cluster; otherwise
+    /// nil.
     var standbyWork: StandbyApplier<Machine>?
     /// True while the entry after ``index`` is partly applied, so that the state corresponds to no log index.
     ///
-    /// It is stored, because generic code would copy ``begun`` to test it.
+    /// It is a stored property, because unspecialized generic code would copy ``begun`` just to compare it with nil.
     package internal(set) var isHalfway: Bool = false
     /// The snapshot capture in progress, if any.
     var capturing: Capturing?
@@ -63,9 +65,11 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
 
     /// The result of applying one entry.
     package struct Applied: Sendable {
-        /// The outcomes of the awaited commands, normally those of this incarnation, in log order.
+        /// The outcomes of the entry's commands from the stream that the caller passed as `awaiting`, in log order.
+        /// Normally those are the commands that this member has proposed since it started.
         package let outputs: [AppliedCommand<Machine.Output>]
-        /// The sequence number of the entry's last awaited record, if any.
+        /// The sequence number of the entry's last command from the stream that the caller passed as `awaiting`, if
+        /// any.
         package let lastSequence: UInt64?
         /// Whether any of the entry's commands involved client sessions.
         package let hasSessions: Bool
@@ -161,7 +165,7 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
 
     /// Begins to apply an entry, or continues the partly applied one.
     ///
-    /// One function does both, because generic code looks up this type's metadata for each call.
+    /// One method does both to save a call, because unspecialized generic code looks up this type's metadata for each.
     @inline(never)
     mutating func applyOrProceed(
         _ entry: LogEntry, awaiting stream: StreamID, _ precautions: Precautions?,
@@ -248,10 +252,12 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
         return CommandPosition(index: begun.entry.index, offset: offset)
     }
 
-    /// Records that a command of the entry in progress was skipped, in ``ReplicatedMetadata/skipped``.
+    /// Records in ``ReplicatedMetadata/skipped`` that a command of the entry being applied was failed instead of
+    /// executed.
     mutating func noteSkip(of command: CommandPosition) { holder.skipped.append(command) }
 
-    /// Drops the record of a skipped command when the decision to skip it is applied, which comes later in the log.
+    /// Removes a command from ``skipped``. Call it when applying the later log entry that records the group's decision
+    /// to skip that command.
     package mutating func forgetSkip(of command: CommandPosition) {
         holder.skipped.removeAll { $0 == command }
     }
@@ -264,13 +270,14 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
         return machine.hasLeftovers
     }
 
+    /// Applies an entry's commands to the state machine, until they are finished or applying pauses.
     /// - Returns: Whether the whole entry is applied.
     @inline(__always)
     private mutating func carryOut(
         _ batch: inout ApplyBatch<Machine>, of entry: LogEntry
     ) throws(RaftError) -> Bool {
-        // Move the members' command streams into the batch by a swap.
-        // A second reference would cause a copy on the first write.
+        // Swap the session table's record of each member's command stream into the batch, instead of assigning it. With
+        // a second reference, the first write would copy it.
         swap(&batch.streams, &holder.table.streams)
         machine.applyBatch(&batch)
         if batch.skipped != nil { skipCommands(of: &batch) }
@@ -280,8 +287,8 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
             throw durable?.failure ?? Self.undecodable(entry, "\(failure)")
         }
         values?.files.failedValue?.requiredBy = entry.index
-        // If a command waits for the disk, the commands after it probably will too, so preload their values. Do not
-        // preload during a repair, because the values would be loaded and evicted repeatedly.
+        // If a command waits for a value on disk, the commands after it probably will too, so preload their values. Do
+        // not preload while a damaged value is being repaired, because they would be loaded and evicted repeatedly.
         if let files = values?.files, files.isSuspended, files.damaged.isEmpty,
             batch.precautions == nil
         {
@@ -293,7 +300,8 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
         return batch.isFinished
     }
 
-    /// Fails each skipped command at which the batch pauses, and goes on after it.
+    /// Fails, without executing them, the commands that the group has decided to skip because they crash members.
+    /// The batch pauses at each of them, and this method resumes it with the next command.
     @inline(never)
     private mutating func skipCommands(of batch: inout ApplyBatch<Machine>) {
         while let head = batch.skipped.take() {

@@ -16,12 +16,13 @@ struct ApplyQueue: Sendable {
     private(set) var appliedTime: ClusterTime
     /// The state machine's next timer, as of ``applied``.
     private(set) var machineDeadline: ClusterTime?
-    /// True while reads and new snapshots wait for the state machine, see ``Replica/holdReads()``.
+    /// True while reads and new snapshots must wait, because an entry is partly applied or the state machine is being
+    /// read in parts. See ``Replica/holdReads()``.
     var holdsReads: Bool = false
     /// True while a blocking state machine is so far behind that the leader accepts no commands.
     var isBackedUp: Bool = false
-    /// True once the entry has been handed out that replaces a standby's state with a snapshot of its source cluster.
-    /// Later entries wait for the new state.
+    /// True once the state machine has been handed the entry that replaces a standby's state with a snapshot of its
+    /// source cluster. Later entries must wait until that state is loaded.
     var awaitsCopy: Bool = false
     /// The last entry that was handed to the state machine to be applied.
     private(set) var dispatched: LogIndex
@@ -48,7 +49,8 @@ struct ApplyQueue: Sendable {
     /// that data were hidden without a log entry, it could reappear under another leader.
     var settledTime: ClusterTime {
         guard let deadline = machineDeadline else { return ClusterTime(milliseconds: .max) }
-        // A client may have chosen a deadline that is arbitrarily far in the past.
+        // The next timer may be overdue already, because a client can choose a deadline arbitrarily far in the past.
+        // The state has reached the last applied entry's time nonetheless.
         guard deadline > appliedTime else { return appliedTime }
         return ClusterTime(milliseconds: deadline.milliseconds - 1)
     }
@@ -59,7 +61,8 @@ struct ApplyQueue: Sendable {
         dispatched < limit && !awaitsCopy && (!readBack.isEmpty || !isReadingBack)
     }
 
-    /// Takes about `maximumBytes` of committed entries to be applied, all of them before the index `gate`.
+    /// Takes about `maximumBytes` of committed entries to be applied.
+    /// - Parameter gate: The first entry that is held back because of a crashing command. Only earlier ones are taken.
     @inline(__always)
     mutating func take(
         from window: LogWindow, commit: LogIndex, gate: LogIndex, maximumBytes: Int

@@ -16,7 +16,8 @@ struct AwaitedBatches {
         fileprivate var givenUp: [Range<UInt64>] = []
         let caller: Caller
 
-        /// Returns the end of the run of commands that starts at `sequence` and is either all failed or all awaited.
+        /// Returns the sequence number that ends (exclusively) the range of this batch's commands from `sequence` on
+        /// that have either all been reported as failed (`isGivenUp`), or are all still awaited by the caller.
         func run(from sequence: UInt64) -> (end: UInt64, isGivenUp: Bool) {
             var end: UInt64 = first + UInt64(count)
             for part in givenUp {

@@ -13,9 +13,10 @@ struct CommitAnnouncer: Sendable {
     /// A client that writes sequentially sends its next command within this time, so it causes no extra message.
     private static var delay: Interval { .milliseconds(2) }
 
-    /// Requests that an entry's commit be announced without delay.
+    /// Requests that an entry's commit be announced to the followers without delay.
     ///
-    /// This is for entries that followers wait for: reads wait for a tick, and commands for the first entry of a term.
+    /// Use it for entries that followers wait for. Their reads may wait for a tick (an empty entry that fires timers),
+    /// and their commands may wait for the first entry of a term.
     mutating func expedite(_ index: LogIndex) { urgentEntry = index }
 
     /// Cancels the delayed announcement of the commit index, because the new entry carries that index to the followers.

@@ -2,11 +2,11 @@
 
 /// How much more log a group with full disks can take before its next snapshot.
 public enum LogSpace: UInt8, Sendable {
-    /// Any command may be proposed that does not add data.
+    /// The log is at most halfway to its growth limit. Any command that does not add data may be proposed.
     case sufficient
-    /// Only commands that remove data may be proposed.
+    /// The log is more than halfway to its growth limit. Only commands that remove data may be proposed.
     case low
-    /// Only commands that are certain to free space may be proposed.
+    /// The log has exceeded its growth limit. Only commands that are certain to free space may be proposed.
     case critical
 }
 

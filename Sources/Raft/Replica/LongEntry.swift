@@ -8,7 +8,8 @@
 struct LongEntry: Sendable {
     /// The time spent applying the current entry.
     private var nanoseconds: UInt64 = 0
-    /// The index of the entry before the one that is being applied.
+    /// The applied index when the last slice of work was measured. It identifies the entry being measured: the next
+    /// one.
     private var applied: LogIndex = .zero
 
     /// The longest that another member is assumed to lag behind this one in applying a slow entry.
@@ -28,8 +29,8 @@ struct LongEntry: Sendable {
         nanoseconds = !isHalfway ? 0 : (applied == self.applied ? total : slice).nanoseconds
         self.applied = applied
         guard total >= threshold else { return nil }
-        // A leader sends heartbeats between entries, so a single entry must account for the whole time without one. A
-        // backlog of many entries must not keep postponing the election.
+        // A busy leader still sends heartbeats between entries, so its silence is excused only for as long as this one
+        // entry has taken. Otherwise a backlog of many entries would keep postponing the election.
         let end: MonotonicTime = silentSince.map { min(now, $0 + total) } ?? now
         return end + min(total * 2, Self.maximumLag)
     }

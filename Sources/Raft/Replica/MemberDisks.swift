@@ -8,18 +8,20 @@ struct MemberDisks: Sendable {
     var isStalled: Bool = false
     /// True while this member's disk is full.
     var isFull: Bool = false
-    /// How often the commit index has passed this member's durable index since its last sync.
+    /// How many times since this member's last disk sync the commit index has advanced to an entry that is not durable
+    /// here. A high count shows that the other members' disks are faster.
     private var commitsWithoutSync: Int = 0
     /// The peers whose last frame reported a full disk. A leader's frame reports the state of the whole group.
     private var fullMembers: [MemberID] = []
 
-    /// The peers with full disks that are running out of space for their logs, and since when.
+    /// The peers with full disks that report a ``LogSpace`` level worse than sufficient, with that level and the time
+    /// at which their shortage began.
     /// Never iterated, so hash order does not matter.
     private var shortMembers: [MemberID: (space: LogSpace, since: MonotonicTime)] = [:]
     var logBudget: LogBudget = LogBudget()
 
-    /// How long a group with full disks restricts writes for the snapshot of a member that it does
-    /// not need for a majority.
+    /// How long a group with full disks restricts writes so that one member can take a snapshot before its log runs out
+    /// of space, if the group has a majority without that member.
     static var snapshotWait: Interval { .seconds(30) }
 
     var isAnyFull: Bool { isFull || !fullMembers.isEmpty }
@@ -65,10 +67,10 @@ struct MemberDisks: Sendable {
 
     /// Returns how much more log the group can store: the best level that both the leader and a majority have.
     ///
-    /// While the group refuses growth, the other responsive members count too, because a member whose log has used the
-    /// space for its next snapshot cannot recover by itself. Each counts only for `snapshotWait`, so the group waits
-    /// for a slow snapshot but not for one that keeps failing. A follower returns the level that its leader has
-    /// reported.
+    /// While the group refuses commands that add data, any other responsive member can lower the level too, because a
+    /// member whose log has used the space for its next snapshot cannot recover by itself. It can do so only for
+    /// `snapshotWait`, so the group waits for a slow snapshot but not for one that keeps failing. A follower returns
+    /// the level that its leader has reported.
     func logSpace(_ core: RaftCore, at now: MonotonicTime) -> LogSpace {
         func space(of id: MemberID) -> LogSpace {
             if id == core.id { return isFull ? logBudget.space : .sufficient }

@@ -121,7 +121,8 @@ struct Outbox: Sendable {
         return again
     }
 
-    /// When the first unresolved chunk of commands after a message position was last sent; nil if there is none.
+    /// When the first chunk of commands that still awaits its outcome, among those that were sent to the leader after
+    /// message number `position`, was last sent; nil if there is no such chunk.
     ///
     /// Only the first chunk counts. Newer chunks may be sent continuously after a lost one, and would hide the loss.
     func lastSent(after position: UInt64) -> MonotonicTime? {

@@ -9,8 +9,8 @@ struct PendingReads: Sendable {
         let accepted: MonotonicTime
         var tokens: [UInt64]
         var state: State
-        /// A read index that was not committed when the leader sent it.
-        /// The reads keep asking for a confirmed one, in case disks are stalled.
+        /// A tentative read index, which was not committed yet when the leader sent it, and the leader's cluster time.
+        /// These reads keep asking for a confirmed read index too, in case stalled disks delay that commit.
         var offer: (index: LogIndex, clock: ClusterTime)?
     }
 
@@ -70,7 +70,7 @@ struct PendingReads: Sendable {
         nextID += 1
     }
 
-    /// Returns an id for a read index request that no client's read waits for.
+    /// Returns an unused id for a read index request that the member makes for itself, not for a client's read.
     mutating func reserveID() -> UInt64 {
         defer { nextID += 1 }
         return nextID
@@ -105,7 +105,8 @@ struct PendingReads: Sendable {
         }
     }
 
-    /// Records a tentative, not yet committed read index from a ``SyncNotice``. Each batch of reads keeps only its first.
+    /// Records a tentative read index, which the leader has sent in a ``SyncNotice`` before it is committed, for the
+    /// batch of reads with this id. A batch keeps only the first such index that it gets.
     mutating func offer(_ index: LogIndex, to id: UInt64, clock: ClusterTime) {
         for position in 0..<rounds.count
         where rounds[position].id == id && rounds[position].offer == nil {
@@ -153,7 +154,8 @@ struct PendingReads: Sendable {
         return index <= applied && clock <= settled
     }
 
-    /// Whether a confirmed read has reached its read index, so that only a due timer can still hold it back.
+    /// Whether the read index of any waiting, confirmed read has been applied. Such a read can only be waiting for a
+    /// due timer of the state machine to fire.
     func awaitTime(appliedThrough applied: LogIndex) -> Bool {
         rounds.elements.contains { round in
             guard case .confirmed(let index, _) = round.state else { return false }
@@ -182,7 +184,8 @@ struct PendingReads: Sendable {
         withdrawn.insert(token)
         limited.remove(token)
         count -= 1
-        // Cancelled reads normally leave with their batch. Purge them now only if they outnumber the waiting reads.
+        // A cancelled read is normally removed when its round finishes. Remove the cancelled reads now only if they
+        // outnumber the waiting ones.
         guard withdrawn.count > count + 64 else { return }
         var gone: Set<UInt64> = []
         swap(&gone, &withdrawn)

@@ -26,7 +26,8 @@ public struct ProposalBatch: Sendable {
     /// The encoded commands that have been added since the last chunk was closed.
     private var writer = ByteWriter()
     private var openCount = 0
-    /// The batch's only command, if it is shared. ``writer`` then has the command's record without the command.
+    /// The batch's only command, if ``init(sharing:)`` has referred to its bytes instead of copying them.
+    /// ``writer`` then holds the command's record without those bytes.
     private var shared: SharedCommand?
 
     /// The number of commands in the batch.
@@ -182,13 +183,15 @@ public struct ProposalBatch: Sendable {
         }
         body(&writer)
         let length = writer.bytes.count - start - CommandHead.overhead
-        // Clamping the length is harmless: a longer command travels in parts or is refused, whatever its header says.
+        // Clamping the length in the header is harmless. A command that is too long for one entry is either split over
+        // several entries or refused, whatever its header says.
         let header = CommandHead.header(length: min(length, LogEntry.maximumLength), form)
         writer.overwrite(header, at: start + 16)
         openCount += 1
         count += 1
         longestCommand = writer.failure != nil ? .max : max(longestCommand, length)
-        // Close the chunk after a long command too. Otherwise growing the buffer would copy that command.
+        // Start a new chunk when this one is full, and also after a long command. Otherwise the next command could grow
+        // the buffer, which would copy the long one.
         if writer.bytes.count >= chunkBytes || length > LogEntry.longLength { close() }
         return count - 1
     }
@@ -198,7 +201,8 @@ public struct ProposalBatch: Sendable {
         longestCommand += command.remaining
     }
 
-    /// Turns the shared command into an ordinary one.
+    /// Copies the command that ``init(sharing:)`` only refers to into the batch's own buffer, like any appended
+    /// command.
     @inline(never)
     private mutating func copyShared() {
         guard let command = onlyCommand else { return }

@@ -5,7 +5,7 @@ package struct ProposalCallers<Output: Sendable> {
     package typealias Completion = @Sendable (Outcomes<Output>) -> Void
     package typealias SessionCompletion = @Sendable (Result<SessionID, ProposalError>) -> Void
 
-    /// A completion handler, boxed so that the tracking of awaited batches need not be generic.
+    /// A proposal's completion handler, boxed so that ``AwaitedBatches`` can store it without knowing `Output`.
     private final class Caller {
         let completion: Completion
 
@@ -53,8 +53,8 @@ package struct ProposalCallers<Output: Sendable> {
                 completion(result)
             case .commands(let caller):
                 let run = batch.run(from: sequence)
-                // Find the last output that belongs to this run of commands.
-                // Sequence numbers increase, nearly always by one, so compute its position and step back for gaps.
+                // Find the end of the outputs whose sequence numbers are below `run.end`. Sequence numbers increase,
+                // nearly always by one, so compute the position as if there were no gaps, and then step back.
                 var end = min(count, position + Int(run.end - sequence))
                 while end > position + 1, outputs[end - 1].sequence >= run.end { end -= 1 }
                 let told = position..<end
@@ -87,10 +87,10 @@ package struct ProposalCallers<Output: Sendable> {
     }
 }
 
-/// The outcomes of some commands of a batch.
+/// The outcomes of some commands of a proposed batch.
 ///
-/// The caller converts them to results, because it knows the concrete output type. Unspecialized generic code takes ten
-/// times as long for each result.
+/// The completion handler converts them to ``ProposalResult``s itself, because it knows the concrete output type.
+/// Unspecialized generic code takes ten times as long for each result.
 @usableFromInline
 package enum Outcomes<Output: Sendable>: Sendable {
     /// The commands were applied in the entry at the index. `first` is the sequence number of the batch's first

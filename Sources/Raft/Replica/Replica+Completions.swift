@@ -60,8 +60,10 @@ extension Replica {
         return entries
     }
 
-    /// Which commands of the next entry to skip after a crash, and whether to hide it from watchers; nil for an
-    /// ordinary entry. Call it once, just before applying the entry.
+    /// Returns how to apply an entry at which a member has crashed: which commands to skip, and whether to hide the
+    /// entry from observers, which may have caused the crash. It is nil for any other entry.
+    ///
+    /// Call it once, just before applying the entry.
     @inline(never)
     package mutating func precautions(for entry: LogIndex) -> Precautions? {
         containment.precautions(for: entry, commit: core.commitIndex, into: &output)
@@ -117,8 +119,8 @@ extension Replica {
     package mutating func hasApplied(for slice: Interval, isHalfway: Bool, at now: Moment) {
         hasApplied(for: slice)
         measureApplying(slice, at: now)
-        // Announce the commit now, so that the followers start this entry before this member reaches a step that cannot
-        // pause.
+        // This entry has turned out to be slow to apply. Announce its commit now, so that the followers start to apply
+        // it before this member reaches work that cannot pause, during which it sends nothing.
         if isHalfway, !longEntry.isUnderWay(after: applyQueue.applied), slice >= .milliseconds(2) {
             announceCommit(at: now)
         }
@@ -142,7 +144,8 @@ extension Replica {
             slice, isTakingSnapshot: snapshots.local.isInProgress, at: now.monotonic)
     }
 
-    /// Tells the health monitor that applying entries waits for values on disk, until the next slice is reported.
+    /// Tells the health monitor that applying entries has begun to wait, for values on disk or for the thread of a
+    /// blocking state machine. The wait counts as applying time until ``measureApplying(_:at:)`` is next called.
     package mutating func awaitValues(at now: Moment) {
         if isApplying { health.applying.beginWait(at: now.monotonic) }
     }

@@ -2,12 +2,13 @@
 
 // Performs the effects of the core and the actions of the handlers.
 extension Replica {
-    /// Data that comes with an event for the consensus core. The core does not need it, but the event's effects do.
+    /// Data that accompanies an event for the consensus core. The core never sees it, but the replica needs it to carry
+    /// out the effects that the core returns for the event.
     enum Attachment {
         case none
         /// The cluster time in the header of the leader's message.
         case clock(ClusterTime?)
-        /// Entries that have just arrived, or were read back for a follower.
+        /// Log entries that have just arrived from the leader, or that were read from disk to be sent to a follower.
         case entries([LogEntry])
 
         /// Extracts the leader's clock or the entries from a received message.
@@ -69,7 +70,8 @@ extension Replica {
             SnapshotSendHandler.start(to: peer, &snapshots, at: now.monotonic, into: &output)
         case .persist(let request): persist(request, bringing: attachment.entries)
         case .startTerm(let term, let index):
-            // Start this leadership with fresh state. Stream positions from an earlier term do not apply to this one.
+            // Start this leadership with fresh state. Followers number their forwarded messages anew in each term, so
+            // the counts of admitted messages from an earlier term do not apply.
             proposals.admissions.reset()
             timekeeper.lead(core, options, at: now, events: &output.clockEvents)
             versions.resetSurvey()

@@ -41,7 +41,8 @@ extension Replica {
         /// The member has executed a command that the group decided to skip.
         case violation(CommandPosition)
         case health(GroupHealth)
-        /// Cluster time is behind the wall clocks. It may be corrected if that expires no session or idempotency token.
+        /// Cluster time is behind the wall clocks. It may be moved forward, unless the jump would expire a session or
+        /// an idempotency token early.
         case clockIsBehind
         case values([(peer: MemberID, message: ValueMessage)])
     }
@@ -108,10 +109,12 @@ extension Replica {
 
     package var halt: Halt? { containment.halt }
 
-    /// False if the state has executed a command that the log says to skip.
+    /// Whether this member may pass its state on to others, for example as a snapshot. It may not if it has executed a
+    /// command that the log says to skip.
     var mayShareState: Bool { containment.mayShareState(applied: applyQueue.applied) }
 
-    /// Whether the member follows a leader and has applied everything that was committed when it first followed one.
+    /// Whether this member has caught up: it has applied an entry of the current leader's term, and everything that it
+    /// knew to be committed when that was first the case.
     mutating func catchesUp() -> Bool {
         followsLeader && applyQueue.catchesUp(with: max(core.commitIndex, core.leaderCommit))
     }

@@ -96,8 +96,8 @@ extension Replica {
 
     // MARK: Time and standbys
 
-    /// Sets the offset that the service subtracts from cluster time, so that the clock alarm allows for it.
-    /// See ``RaftNode/setClockLead(milliseconds:)``.
+    /// Declares the offset that the application subtracts from cluster time because that time is ahead and cannot go
+    /// back. The clock alarm then checks the corrected time. See ``RaftNode/setClockLead(milliseconds:)``.
     package mutating func setClockLead(milliseconds: Int64) {
         let limit: Int64 = FrameHeader.clockRange.upperBound
         timekeeper.lead = min(max(-limit, milliseconds), limit)
@@ -122,7 +122,7 @@ extension Replica {
     }
 
     /// Moves a leader's cluster time forward to the wall clocks of a majority.
-    /// - Parameter sparesTimers: Whether to do nothing if a timer of the state machine would fire.
+    /// - Parameter sparesTimers: Whether to do nothing while the state machine has a timer, which could fire early.
     package mutating func correctClock(sparingTimers sparesTimers: Bool = false, at now: Moment) {
         ClockHandler.correct(
             &timekeeper, sparingTimers: sparesTimers, core, applyQueue, options, at: now,
@@ -130,7 +130,9 @@ extension Replica {
         performActions(at: now)
     }
 
-    /// Appends a change of the standby state to the log, if this member leads and the change would be applied to `state`.
+    /// Appends a step, which changes this standby's record of how far it follows another cluster, to the log.
+    /// It does so only if this member leads, and no other step has been applied or appended since the caller made this
+    /// one.
     /// - Parameter count: The ``StandbyState/stepCount`` from which the caller has derived the step.
     package mutating func append(
         _ step: StandbyStep, after count: UInt64, to state: StandbyState, at now: Moment

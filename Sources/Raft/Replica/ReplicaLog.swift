@@ -26,9 +26,11 @@ package struct ReplicaLog: Sendable {
     mutating func append(_ entry: LogEntry) { window.append(entry) }
 
     /// Removes the entries from `index` on from memory.
-    /// A log job truncates before it appends, so an open job that has entries is closed.
-    /// - Parameter commit: The commit index. It may already cover entries that replace those of the job.
-    /// - Returns: The job that was closed.
+    ///
+    /// A batch of log writes (a job) truncates before it appends. So if the job that is still collecting writes has
+    /// entries, it is closed, and the truncation goes into the next job.
+    /// - Parameter commit: The commit index. It may already cover entries that replace those of the closed job.
+    /// - Returns: The job that was closed, if any.
     mutating func truncate(from index: LogIndex, commit: LogIndex) -> LogJob? {
         defer { window.truncate(from: index) }
         guard openJob?.entries.isEmpty == false else { return nil }

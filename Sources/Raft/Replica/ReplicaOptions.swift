@@ -80,7 +80,8 @@ public struct ReplicaOptions: Sendable, Hashable {
     ///
     /// Turn it off if several groups must keep the same time, and call ``RaftNode/correctClock()`` on all of them.
     public var correctsClock: Bool = true
-    /// How long a restarted member waits for ``RaftNode/limitClockStart(to:)`` before it campaigns, unless it hears from a leader.
+    /// How long a restarted member that hears from no leader waits for you to call ``RaftNode/limitClockStart(to:)``,
+    /// before it starts an election.
     ///
     /// If this is not zero, cluster time resumes no later than the last log timestamp until you call that method.
     public var clockStartTimeout: Interval = .seconds(0)

@@ -48,11 +48,12 @@ package struct ReplicaOutput: Sendable {
 package struct ReplicaLogRead: Sendable {
     /// The consumer of the entries that are read back from disk.
     package enum Purpose: Sendable, Hashable {
-        /// This member's own state machine.
+        /// This member's own state machine, which has to apply entries that are no longer in memory.
         case apply
         /// A follower that needs entries which are no longer in memory.
         case follower(MemberID)
-        /// The observer of the commands that a member does not apply while it is halted at a crashing command.
+        /// The report to observers of the entries that this member cannot apply, because it is halted at a crashing
+        /// command.
         case halt
     }
 

@@ -3,16 +3,18 @@
 /// Exchanges state checksums with the other members. ``StateMarks`` compares them.
 enum ChecksumHandler {
     /// Takes a checksum of the state if one is due after an entry.
-    /// - Parameter digest: Returns the state's checksum; nil if the machine maintains no hash and must not be encoded.
-    /// - Returns: The checksum, unless none is due or a job has to compute it.
+    /// - Parameter digest: Returns the state's checksum; nil if the state machine maintains no hash and its state
+    ///   cannot be encoded instead. `mayTakeLong` tells whether that slow encoding is allowed.
+    /// - Returns: The checksum; nil if none is taken, or if the reader thread has to compute it.
     @inline(__always)
     static func take(
         after entry: LogEntry, _ marks: inout StateMarks, _ versions: VersionTracker,
         _ containment: ContainmentHandler, _ digest: (_ mayTakeLong: Bool) -> StateDigest?,
         into output: inout ReplicaOutput
     ) -> StateMark? {
-        // Take no checksum between a skipped command and the entry that decides to skip it. A member that has executed
-        // the command differs there, and it rebuilds its state anyway.
+        // Take no checksum between a skipped command and the later entry that records the decision to skip it. In that
+        // range, the state differs on a member that has executed the command, and that member rebuilds its state
+        // anyway.
         guard let mayTakeLong = marks.isDue(at: entry.time), containment.gate.skipped.isEmpty,
             let digest = digest(mayTakeLong)
         else { return nil }

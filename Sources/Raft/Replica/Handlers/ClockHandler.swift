@@ -30,7 +30,8 @@ enum ClockHandler {
         return timekeeper.nextTick(for: timer, interval: interval, at: now)
     }
 
-    /// The minimum time between the previous tick and the one that fires a timer.
+    /// The minimum time from the leader's previous tick (an empty entry that advances cluster time) to the tick that
+    /// fires the state machine's next timer. It may be longer if the timer is not overdue and no read waits for it.
     @inline(__always)
     private static func interval(
         before timer: ClusterTime, _ timekeeper: Timekeeper, _ queue: ApplyQueue,
@@ -46,7 +47,8 @@ enum ClockHandler {
         _ leaderClock: ClusterTime?, _ timekeeper: Timekeeper, _ core: RaftCore, at now: Moment
     ) -> ClusterTime {
         let own: ClusterTime = timekeeper.clusterTime(at: now)
-        // A leader uses its own clock, because the confirming message is a follower's reply, whose clock does not count.
+        // On a leader, the message that confirms a read is a follower's reply. It does not carry the leader's clock, so
+        // the leader uses its own.
         return core.role == .leader ? own : leaderClock ?? own
     }
 

@@ -7,8 +7,8 @@ struct ContainmentHandler: Sendable {
     private let state: ContainmentState
     /// Whether the member is halted and how far it may apply, cached because every event-loop iteration checks that.
     private(set) var summary: ContainmentSummary = ContainmentSummary()
-    /// Tracks an upper bound for the entries that earlier runs or removed members have applied; nil
-    /// if the member records no crashes.
+    /// Tracks an upper bound for the entries that this member's earlier incarnations, or removed members, have applied.
+    /// It shows that they cannot have completed a crashing command. It is nil if the member records no crashes.
     private var horizon: HorizonTracker?
 
     init(
@@ -34,7 +34,8 @@ struct ContainmentHandler: Sendable {
     @inline(__always)
     var deadline: MonotonicTime? { summary.isHalted ? state.deadline : nil }
 
-    /// False if the state has executed a command that the log says to skip.
+    /// Whether this member may pass its state on to others, for example as a snapshot. It may not if it has executed a
+    /// command that the log says to skip.
     func mayShareState(applied: LogIndex) -> Bool { state.gate.violation(applied: applied) == nil }
 
     /// Takes the position of a command that this member has executed although the log says to skip it.
@@ -146,7 +147,9 @@ struct ContainmentHandler: Sendable {
         state.nextReport = .zero
     }
 
-    /// Reports to observers the entries that a halted member cannot apply, and returns whether all have been reported.
+    /// Outputs the entries from the crashing command `culprit` on, which this halted member cannot apply, so that
+    /// observers can see them. Entries that are no longer in memory are read from disk first.
+    /// - Returns: Whether all of them have been output.
     private func scanHeldLog(
         from culprit: CommandPosition, _ window: LogWindow, into output: inout ReplicaOutput
     ) -> Bool {
@@ -294,8 +297,8 @@ struct ContainmentHandler: Sendable {
         case nil: break
         }
         guard isNews || now >= state.nextReport else { return [] }
-        // Send halt reports out of step with heartbeats.
-        // Otherwise a control queue with space for one frame would drop every report.
+        // Send halt reports at a different interval than heartbeats. Otherwise, if the transport's queue for control
+        // messages has space for only one frame, a heartbeat would fill it each time and every report would be dropped.
         let interval: UInt64 = options.core.heartbeatInterval.nanoseconds / 4 * 3
         state.nextReport = now + Interval(nanoseconds: max(1, interval))
         return state.survey.contacts.filter(\.takesReports).map(\.member)
@@ -305,8 +308,8 @@ struct ContainmentHandler: Sendable {
         to peer: MemberID, _ core: RaftCore, applied: LogIndex, as stream: StreamID,
         isInstalling: Bool, into output: inout ReplicaOutput
     ) {
-        // Send no halt report until the term is durable. Otherwise, after a restart, this member could follow an older
-        // leader than one that already has its crash evidence.
+        // Send no report about crashing commands until the current term is durable. Otherwise this member could give
+        // its evidence of a crash to this term's leader, restart, and then follow the leader of an earlier term.
         guard core.durability.isTermDurable, mayShareState(applied: applied) else { return }
         var report: HaltReport = HaltReport(
             term: core.term, stream: stream, applied: applied, commit: core.commitIndex,

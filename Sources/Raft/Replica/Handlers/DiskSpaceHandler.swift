@@ -11,8 +11,8 @@ enum DiskSpaceHandler {
         guard disks.heard(from: peer, isFull: header.isFull, header.logSpace, at: now) else {
             return
         }
-        // The peer has freed space, so a snapshot may free some here too. This is the last chance: a majority with free
-        // space lets the data grow again, and then no snapshot may fit beside the log.
+        // The peer's disk is no longer full, so a snapshot may free space on this member's disk too. Take it now: once
+        // a majority has free space, the data may grow again, and then a snapshot may no longer fit beside the log.
         if disks.isFull, applied > local.pendingIndex { local.request() }
     }
 
@@ -42,7 +42,7 @@ enum DiskSpaceHandler {
         return true
     }
 
-    /// On a full disk, requests a snapshot before the log has used up the space that it may still take.
+    /// On a full disk, requests a snapshot early enough that the log can be compacted before it exhausts `budget`.
     @inline(never)
     static func limitLog(
         _ budget: inout LogBudget, _ local: inout LocalSnapshots, applied: LogIndex
@@ -53,8 +53,8 @@ enum DiskSpaceHandler {
         local.requestIfConvenient(isSending: false, rank: 0)
     }
 
-    /// Lowers the disk space that is charged to the log to that of the remaining entries.
-    /// Call it after compacting through the newest snapshot.
+    /// Lowers the disk space that `budget` counts as used by the log to what the entries after the newest snapshot can
+    /// occupy. Call it after compacting through that snapshot.
     static func renew(_ budget: inout LogBudget, _ local: LocalSnapshots, lastIndex: LogIndex) {
         let rest: Int = LogBudget.cost(
             ofEntries: lastIndex - local.index, byteCount: local.logBytes)

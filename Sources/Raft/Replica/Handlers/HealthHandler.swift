@@ -19,8 +19,8 @@ enum HealthHandler {
         guard core.role == .leader, health.yields, let (cause, since) = health.symptom else {
             return
         }
-        // A leader with a slow disk can still commit with the followers' disks. `MemberDisks` decides when it transfers
-        // leadership.
+        // Do not step down for a slow disk here, because the leader can still commit with the followers' disks.
+        // `MemberDisks` decides when such a leader transfers leadership.
         if cause == .disk { return }
         // Prefer a leadership transfer to resigning: it is quicker than an election, but the
         // successor needs the whole log.
@@ -44,6 +44,7 @@ enum HealthHandler {
         return false
     }
 
+    /// Checks that an append message agrees with this member's committed entries, and records a conflict in `health`.
     /// - Throws: If a leader sends entries that differ from committed ones.
     @inline(never)
     static func checkCommittedEntries(

@@ -6,7 +6,7 @@ struct MembershipHandler: Sendable {
     var coordinator: MembershipCoordinator = MembershipCoordinator()
     var peers: PeerList = PeerList()
     var removal: RemovalNotice = RemovalNotice()
-    /// This member's new address after the log has changed it, until `Replica.takeNews()` reports it.
+    /// This member's new address, from when a configuration entry changes it until `Replica.takeNews()` reports that.
     var newAddress: String?
     /// True while this member, as the leader, waits for the change of a member's address to be committed.
     var awaitsMove: Bool = false

@@ -79,7 +79,8 @@ struct ProposalHandler: Sendable {
         large.feed(&outbox, stream: stream, options, at: now, into: &output)
     }
 
-    /// Records that this member's records through a sequence number have been applied.
+    /// Records that the commands that this member has proposed, and the parts of its large commands, have been applied
+    /// through a sequence number.
     @inline(__always)
     mutating func applied(through sequence: UInt64) {
         outbox.applied(through: sequence)
@@ -162,7 +163,8 @@ struct ProposalHandler: Sendable {
         }
     }
 
-    /// Forwards the unresolved messages after a position to the leader again. The leader ignores duplicates.
+    /// Resends to the leader the forwarded commands that have no outcome yet, from the message after number `position`
+    /// on. The leader ignores duplicates.
     mutating func resend(
         after position: UInt64, _ core: RaftCore, _ options: ReplicaOptions, isApplying: Bool,
         _ health: inout HealthMonitor, at now: MonotonicTime, into output: inout ReplicaOutput
@@ -268,7 +270,8 @@ struct ProposalHandler: Sendable {
         guard outbox.hasSent, let leader = core.leader, leader != stream.member,
             outbox.sentTerm == core.term, let sent = outbox.lastSent(after: 0)
         else { return expiry }
-        // One nanosecond more, so that `suspectsLoss` holds at the deadline.
+        // Wake up one nanosecond after the election timeout, because `suspectsLoss`, which triggers the resending of
+        // forwarded commands, is true only once that timeout is exceeded.
         return min(expiry, sent + options.core.electionTimeoutMaximum + Interval(nanoseconds: 1))
     }
 }

@@ -3,12 +3,14 @@
 /// An entry that a member cannot apply, because it needs a value that the member has lost.
 struct Stall: Sendable {
     let index: LogIndex
-    /// The member that has been asked for a snapshot that covers the entry.
+    /// The peer that has been asked for a snapshot that covers the entry which cannot be applied; nil if none was
+    /// asked.
     let source: MemberID?
     let nextRequest: MonotonicTime
     /// How many bytes of a snapshot had been received when the last snapshot request was sent.
     let receivedBytes: Int
-    /// Until when snapshot requests keep going to the same member. It is extended whenever the transfer makes progress.
+    /// Until this time, a leader repeats its snapshot request to the same follower instead of trying the next one.
+    /// It is extended whenever the transfer makes progress.
     let keptUntil: MonotonicTime
 }
 
@@ -63,7 +65,8 @@ enum RepairHandler {
         return nil
     }
 
-    /// Asks for a snapshot in place of an entry that cannot be applied. The member keeps voting and replicating.
+    /// Asks a peer for a snapshot that covers an entry which this member cannot apply, because it has lost a value that
+    /// the entry needs. The member keeps voting and replicating meanwhile.
     /// - Parameter ahead: The members that are known to have applied the entry.
     static func requestSnapshot(
         covering index: LogIndex, from ahead: [MemberID], _ snapshots: inout SnapshotState,
@@ -105,13 +108,15 @@ enum RepairHandler {
         output.request(.yieldLeadership(to: source))
     }
 
-    /// Appends the decision to skip a command, if no other member has had the state since before that command.
-    /// - Returns: Whether no other member has had the state, so that this member may decide alone.
+    /// Appends the decision to skip a command without asking the other members, if none of them can have executed it,
+    /// because this member has had the only copy of the state since before that command.
+    /// - Returns: Whether that is the case, so that this member may decide alone.
     static func skipAlone(
         _ command: CommandPosition, _ core: RaftCore, _ gate: ApplyGate,
         into output: inout ReplicaOutput
     ) -> Bool {
-        // Match indexes cover only this term. In an earlier term, a learner may have received more of the log.
+        // Match indexes show only what followers have received in this term. If the command is from an earlier term, a
+        // learner may have received it then, so decide alone only if there is no other member.
         let isSameTerm: Bool = core.log.term(at: command.index) == .term(core.term)
         guard hasOnlyState(core), core.configurations.newest.index < command.index,
             isSameTerm || core.configuration.members.count == 1

@@ -12,7 +12,8 @@ struct ReplicationHandler: Sendable {
 
     private var lastAppend: EncodedAppend?
 
-    /// - Parameter fetched: Entries that were read back for the follower, if they are no longer in memory.
+    /// Sends an append message with the entries through `last` to a follower.
+    /// - Parameter fetched: Those entries as read from disk, if they are no longer in memory.
     @inline(__always)
     mutating func send(
         _ append: AppendHeader, through last: LogIndex, to peer: MemberID, _ header: FrameHeader,

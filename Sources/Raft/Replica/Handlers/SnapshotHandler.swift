@@ -7,7 +7,7 @@ package enum SnapshotNeed: Sendable {
     case begin
     /// The next part of the snapshot can be written.
     case part
-    /// The snapshot has more to write, but its earlier parts still wait for the disk.
+    /// The snapshot has more to write, but must pause until more of its earlier parts have been written to disk.
     case room
 }
 

@@ -8,11 +8,13 @@
 struct SnapshotReceiveHandler {
     private let term: Term
     private let commit: LogIndex
-    /// The last index that this member can apply without a snapshot.
+    /// The last index that this member can apply without a snapshot: the commit index, or the applied index if it is
+    /// stuck at a crashing command or a lost value.
     private let reachable: LogIndex
     /// The member that this one has asked for a snapshot in place of committed entries.
     private let askedSource: MemberID?
-    /// The member from which this member accepts a snapshot: its leader or, on a leader, the member that it has asked.
+    /// The only member from which this one accepts a snapshot. On a follower, that is the leader. On a leader, it is
+    /// the member that the leader has asked for one.
     private let source: MemberID?
     private let hasLostEntry: Bool
     private let partBytes: Int
@@ -99,7 +101,8 @@ struct SnapshotReceiveHandler {
         _ snapshot: Snapshot, _ receiver: inout SnapshotReceiver, into output: inout ReplicaOutput
     ) {
         if receiver.snapshot == snapshot {
-            // Assume that the snapshot was rejected. If it is valid, this replica is about to be replaced anyway.
+            // Prepare for a new transfer, without deltas, as if the snapshot had been rejected. That is harmless if the
+            // snapshot is valid, because the member then loads it and replaces this replica.
             receiver.distrustBasis()
             receiver.reset()
         }
@@ -117,8 +120,9 @@ struct SnapshotReceiveHandler {
         let page: SignaturePage = SignaturePage(
             term: term, snapshot: incoming, seed: basis.seed, blockBytes: basis.blockBytes,
             blockCount: basis.blockCount, first: first, blocks: blocks)
-        // Send block checksums only to the current sender.
-        // A new leader may run a release that closes the connection on them.
+        // Send the block checksums only if the snapshot's sender is still the member that this one accepts snapshots
+        // from. Do not redirect them to a new leader: it may run an older release that closes the connection on
+        // receiving them.
         let isWanted: Bool = sender == source
         if isWanted { output.send(.difference(.signature(page)), to: sender) }
         let next: Int = basis.page(from: first).upperBound
@@ -157,8 +161,8 @@ struct SnapshotReceiveHandler {
         output.readerJobs.append(.snapshot(.difference(.sign(basis, first: 0))))
     }
 
-    /// Closes the local snapshot that a delta transfer copied blocks from, which releases the value
-    /// files that only it keeps.
+    /// Closes this member's own snapshot from which a delta transfer has copied blocks, so that the value files that
+    /// only this snapshot refers to can be deleted.
     private static func closeBasis(_ receiver: SnapshotReceiver, into output: inout ReplicaOutput) {
         guard let basis = receiver.basis else { return }
         output.readerJobs.append(.snapshot(.close(basis.snapshot.last.index)))

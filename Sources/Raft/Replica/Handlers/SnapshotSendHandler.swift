@@ -68,8 +68,8 @@ struct SnapshotSendHandler {
         if let newest = snapshots.local.newest, newest.last.index >= request.needed {
             return Self.start(to: peer, &snapshots, at: now, into: &output)
         }
-        // The member may have lost entries that were never committed, so this log may be shorter than the index that it
-        // needs. Append ticks until the log reaches that index.
+        // The requesting peer may have lost entries that were never committed, so it may need a snapshot at an index
+        // beyond the end of this log. Append empty entries (ticks) until the log reaches that index.
         if core.mayAppend, core.log.lastIndex < request.needed {
             for _ in 0..<min(request.needed - core.log.lastIndex, 256) {
                 output.request(.append(.tick))

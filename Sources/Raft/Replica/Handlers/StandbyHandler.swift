@@ -3,17 +3,19 @@
 /// Appends the log entries (steps) by which a standby group follows another cluster, and installs
 /// the snapshots of that cluster that they carry.
 struct StandbyHandler: Sendable {
-    /// The index and term of the last log shipping entry that this member has appended.
+    /// The index and term of the last standby step (an entry by which this group follows another cluster) that this
+    /// member has appended as the leader.
     private var lastStep: LogEnd = .zero
-    /// True while a snapshot of the source cluster is incomplete or not installed.
-    /// This member's own snapshots wait meanwhile, because only the log holds the received parts.
+    /// True while this standby has received part or all of a snapshot of its source cluster, but has not installed it.
+    /// This member takes no snapshot of its own meanwhile, because only the log holds the received parts.
     private(set) var isCopying: Bool = false
     /// The complete snapshot of the source cluster that replaces this standby's state at the applied index.
     private(set) var copy: CompletedCopy?
     /// When to write the source cluster's state as a local snapshot; nil while that is in progress, or if there is none.
     private(set) var installAt: MonotonicTime?
 
-    /// Appends a change of the standby state to the log, if this member leads and has applied the previous change.
+    /// Appends a step, which changes this standby's record of how far it follows another cluster, to the log.
+    /// It does so only if this member leads and has applied the previous step that it appended in this term.
     mutating func append(
         _ step: StandbyStep, to state: StandbyState, group: GroupID, _ core: RaftCore,
         applied: LogIndex, _ timekeeper: inout Timekeeper, at now: Moment,
@@ -25,11 +27,12 @@ struct StandbyHandler: Sendable {
         else { return }
         var time: ClusterTime = timekeeper.stamp(at: now)
         if step.action == .promote, let sourceTime = state.source?.time, sourceTime > time {
-            // At a promotion, cluster time must reach the source's, because the state machine's time must not go back.
-            // But followers refuse a time that is weeks ahead.
+            // When the standby is promoted, its cluster time must catch up with that of its source cluster, because the
+            // state machine's time must not go back. But followers refuse a single jump of many weeks.
             let limit: ClusterTime = Timekeeper.jumpLimit(from: time)
             guard sourceTime < limit else {
-                // Each attempt to promote the standby moves cluster time by one jump that followers accept.
+                // The source cluster's time is too far ahead for one jump. Instead of promoting the standby now,
+                // advance cluster time by the most that followers accept, once the previous jump is committed.
                 guard core.commitIndex == core.log.lastIndex else { return }
                 timekeeper.jump(to: limit, at: now, events: &output.clockEvents)
                 return output.request(.append(.tick))
@@ -48,8 +51,9 @@ struct StandbyHandler: Sendable {
         if copy != nil { installAt = now }
     }
 
-    /// Takes the source cluster's state, if it is time to write it as a local snapshot.
-    /// - Parameter isReady: False postpones the write.
+    /// Returns the snapshot that this standby has received from its source cluster, if it is time to write it as a
+    /// local snapshot.
+    /// - Parameter isReady: Whether the member can start the write now. If false, the write is postponed.
     mutating func takeDueCopy(isReady: Bool, at now: MonotonicTime) -> CompletedCopy? {
         guard let copy, let time = installAt, now >= time else { return nil }
         installAt = isReady ? nil : now + .milliseconds(10)

@@ -47,8 +47,8 @@ struct TransferHandler: Sendable {
         calls.append(Call(token: nil, successor: successor, deadline: now + timeout))
     }
 
-    /// Takes all pending leadership transfers.
-    /// Pass each to ``ask(_:_:at:into:)``, perform the actions, and then pass it to ``settle(_:_:at:into:)``.
+    /// Removes and returns all pending requests for a leadership transfer. Pass each to ``ask(_:_:at:into:)``, perform
+    /// the replica actions that this requests, and then pass it to ``settle(_:_:at:into:)``.
     mutating func takeCalls() -> [Call] { exchange(&calls, with: []) }
 
     static func ask(

@@ -129,7 +129,7 @@ struct MembershipCalls: Sendable {
             guard core.commitIndex >= entry.index else {
                 return isOverdue ? .failure(inDoubt(.changeUncommitted)) : nil
             }
-            // Another leader may have replaced the entry.
+            // The entry's index is committed, but another leader may have overwritten the entry that began the change.
             let step = core.configurations.step(at: entry.index)
             guard step.index == entry.index, core.has(entry) else {
                 return .failure(inDoubt(.changeOverwritten))

@@ -7,7 +7,8 @@ struct MembershipCoordinator: Sendable {
     /// The next step of a membership change that is in progress.
     enum Step: Sendable, Equatable {
         case append(Configuration)
-        /// This leader is about to lose its vote, so a member that stays has to finish the change.
+        /// Transfers leadership, because this leader is not among the new voters. One of those has to finish the
+        /// change.
         case transferLeadership
     }
 

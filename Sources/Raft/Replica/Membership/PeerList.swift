@@ -12,7 +12,8 @@ struct PeerList: Sendable {
     /// Marks the list of peers as possibly outdated. Call it when the log gains or may have lost a configuration.
     mutating func invalidate() { mayBeStale = true }
 
-    /// A cheap test of whether the list of peers may have changed. If it is false, an update would return nil.
+    /// A cheap test of whether the list of peers may have changed.
+    /// If it is false, ``update(to:departedCount:isFollower:)`` would return nil.
     @inline(__always)
     func needsUpdate(departedCount: Int) -> Bool {
         mayBeStale || source?.departedCount != departedCount
@@ -34,6 +35,7 @@ struct PeerList: Sendable {
         return peers
     }
 
-    /// Makes the next update return the peers even if they are the same, because ``Member/addressVersion`` has changed.
+    /// Makes the next ``update(to:departedCount:isFollower:)`` return the peers even if they are the same. Call it when
+    /// ``Member/addressVersion``, which tells how current their addresses are, has changed.
     mutating func repeatUpdate() { (source, mayBeStale) = (nil, true) }
 }

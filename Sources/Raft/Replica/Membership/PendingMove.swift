@@ -20,7 +20,7 @@ enum PendingMove {
         core.configuration.members.contains { suspends($0.id, core) }
     }
 
-    /// Whether a message counts towards a majority.
+    /// Whether a message is a vote or a reply that would count its sender towards a majority.
     static func isAnswer(_ message: WireMessage) -> Bool {
         if case .promise(.voteGranted) = message { return true }
         if case .promise(.appendAccepted) = message { return true }
@@ -40,8 +40,9 @@ enum PendingMove {
         let moved: [MemberID] = members(
             movedFrom: history.step(at: newest.index.previous).configuration,
             to: newest.configuration)
-        // Exclude a peer with a new address only if the other voters are a majority without it. They are not if a sole
-        // voter changes its own address, or for some address changes that releases before 0.5.0 have logged.
+        // Exclude a peer with a new address from majorities only if the other voters form a majority without it. That
+        // is not so if a sole voter changes its own address, or for some address changes logged by releases before
+        // 0.5.0.
         return moved.contains(peer) && newest.configuration.quorumSatisfies { !moved.contains($0) }
     }
 }

@@ -42,8 +42,8 @@ struct LocalSnapshots: Sendable {
     private var deferredCompactions = 0
     /// After a failed snapshot, the size that the log must reach before the next attempt.
     private var retryLogBytes = 0
-    /// The log size at the last attempt to free disk space (0 after a snapshot), and when to retry even without much
-    /// growth.
+    /// The log's size when a snapshot was last requested to free disk space (0 once a snapshot has finished), and the
+    /// time from which another may be requested even if the log has grown little.
     private var reclaimAttempt: (logBytes: Int, retryAt: MonotonicTime) = (0, .zero)
 
     /// For each of the latest snapshots, oldest first: the index of the snapshot before it, and the
@@ -83,7 +83,8 @@ struct LocalSnapshots: Sendable {
 
     /// The size of the newest snapshot with its values, if it is a manifest that refers to value files; otherwise 0.
     ///
-    /// Manifests are frequent and cheap, but sending one is not. So the log is kept for a follower until it is this long.
+    /// Manifests are taken often and are cheap to write, but sending one includes all its values. So the log is kept
+    /// for a lagging follower until the log reaches this size.
     private var contentBytes: Int { newest?.manifestBytes == nil ? 0 : newest?.byteCount ?? 0 }
 
     /// How long a follower may need to load the newest snapshot with its values, at 20 MB/s; 0 without value files.
@@ -141,7 +142,8 @@ extension LocalSnapshots {
     mutating func requestToReclaimSpace(applied: LogIndex, at now: MonotonicTime) {
         let growth = logBytes - reclaimAttempt.logBytes
         let isDue = growth > newestBytes / 4 || now >= reclaimAttempt.retryAt
-        // After a failure, another node on this disk may have finished its own snapshot and freed the space.
+        // After a failed snapshot, retry even if the log has not grown: another node on the same disk may have finished
+        // its own snapshot and freed space.
         guard inProgress == nil, applied > index, growth != 0 || retryLogBytes > 0, isDue else {
             return
         }
@@ -149,10 +151,10 @@ extension LocalSnapshots {
         needsFresh = true
     }
 
-    /// Requests a snapshot that allows value files to be deleted from a full disk.
+    /// Requests a snapshot on a full disk, so that value files that only older snapshots refer to can be deleted.
     ///
-    /// Snapshot transfers do not delay it, and it is retried if it fails.
-    /// - Parameter hasNewFiles: Whether files have become empty since the last snapshot began.
+    /// Snapshot transfers do not delay this snapshot, and it is retried if it fails.
+    /// - Parameter hasNewFiles: Whether value files have become empty since the last snapshot began.
     mutating func requestToFreeFiles(hasNewFiles: Bool, at now: MonotonicTime) {
         let hasFailed: Bool = retryLogBytes > 0
         guard inProgress == nil, hasFailed ? now >= reclaimAttempt.retryAt : hasNewFiles else {
@@ -164,8 +166,8 @@ extension LocalSnapshots {
 
     /// Whether a new snapshot may begin, given that a follower may be receiving the newest one.
     ///
-    /// That follower needs the snapshot and the log after it. It can delay the next snapshot only until the log reaches
-    /// four times the threshold, or four times a manifest's content if that is larger.
+    /// That follower needs the newest snapshot and the log after it. So a new snapshot waits, but only until the log is
+    /// four times as large as ``logThreshold(_:)`` or ``contentBytes``, whichever is larger.
     private func mayReplaceNewest(isSending: Bool, rank: Int) -> Bool {
         !isSending || logBytes >= 4 * max(logThreshold(rank), contentBytes)
     }
@@ -174,8 +176,8 @@ extension LocalSnapshots {
     ///
     /// It is at least the size of the newest snapshot, so that snapshots never write more than the log does.
     private func logThreshold(_ rank: Int) -> Int {
-        // Writing a snapshot manifest takes more time per byte than writing the log.
-        // So its threshold is up to twice as high, as long as that is small compared with the data.
+        // A manifest (a snapshot that refers to value files) takes more time per byte to write than the log. So let the
+        // log grow to up to twice the bytes written for the last one, but only up to an eighth of the data size.
         let bytes = max(minimumLogBytes, newestBytes, min(2 * newestBytes, contentBytes / 8))
         return max(bytes + bytes / 8 * rank, retryLogBytes)
     }
@@ -265,7 +267,8 @@ extension LocalSnapshots {
         return slowestFollower
     }
 
-    /// The newest snapshot, if deleting the previous one and its log could free space.
+    /// The newest snapshot, if it may become the only one: deleting the previous snapshot and the log before the newest
+    /// could free space, and no repair needs them. Otherwise nil.
     var candidateToKeepAlone: Snapshot? {
         guard let newest, previous < newest.last || !intervals.isEmpty, !isNewestDamaged,
             needsPreviousUntil == nil

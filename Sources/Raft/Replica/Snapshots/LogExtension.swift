@@ -9,8 +9,8 @@ struct LogExtension: Sendable {
     var freeBytes: Int = 0
 
     private static let snapshotMultiple: Int = 3
-    /// A snapshot is postponed only while the log is smaller than the free space divided by this.
-    /// The log of two snapshot intervals is kept, and many groups may share the disk.
+    /// A snapshot is postponed only while the log is smaller than the free disk space divided by this number.
+    /// It is large because the log is kept back to the second newest snapshot, and many groups may share the disk.
     private static let freeSpaceDivisor: Int = 64
     private static let replayNanoseconds: UInt64 = 1_000_000_000
 

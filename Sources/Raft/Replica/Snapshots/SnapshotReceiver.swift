@@ -92,14 +92,16 @@ struct SnapshotReceiver: Sendable {
     /// - Returns: False if that snapshot must not be used for deltas.
     mutating func beginSigning(_ new: SnapshotBasis, for sender: MemberID) -> Bool {
         guard usesBasis, signatureReceiver == nil, !hasAllParts else { return false }
-        // Drop the buffered parts, because a buffered delta refers to the previous block checksums.
+        // Drop the parts that were buffered out of order. A delta among them would refer to the block checksums that
+        // were sent earlier, not to the new ones.
         (basis, signatureReceiver, early) = (new, sender, [])
         return true
     }
 
     mutating func endSigning() { signatureReceiver = nil }
 
-    /// Disables deltas for later snapshot transfers, if the current transfer uses them.
+    /// Makes all later snapshots arrive whole, if the current transfer uses deltas against this member's own snapshot.
+    /// Those deltas may be why the transfer failed.
     mutating func distrustBasis() { if basis != nil { usesBasis = false } }
 
     /// Records how many bytes of the incoming snapshot have been written to its file.

@@ -44,8 +44,8 @@ struct SnapshotSender: Sendable {
     private var waiting: [MemberID] = []
     /// The followers whose snapshot transfers were cancelled because they stopped responding.
     private var silent: [MemberID] = []
-    /// The window and longer timeouts for each follower that has stopped responding and returned since its last
-    /// complete snapshot transfer.
+    /// The window size and the increased timeouts to use for each follower that stopped responding during a snapshot
+    /// transfer and then came back. They apply until a transfer to it completes.
     ///
     /// Never iterated, so hash order does not matter.
     private var slowPaces: [MemberID: TransferPace] = [:]
@@ -142,8 +142,9 @@ struct SnapshotSender: Sendable {
         return .continues(fillWindow(of: index))
     }
 
-    /// Records a page of the block checksums of a follower's own snapshot, or its request to stop sending deltas
-    /// against that snapshot. The follower's next acknowledgment marks the checksums as complete.
+    /// Records a page of the block checksums of a follower's own snapshot, which allow sending it deltas. A page that
+    /// declares no blocks asks to stop sending deltas. The follower's next acknowledgment marks the checksums as
+    /// complete.
     mutating func add(_ page: SignaturePage, from follower: MemberID, at now: MonotonicTime) {
         let index: Int? = transfers.firstIndex {
             $0.follower == follower && $0.snapshot == page.snapshot
@@ -168,7 +169,8 @@ struct SnapshotSender: Sendable {
             transfers[index].lastActivity = now
             transfers[index].sent = transfers[index].acknowledged
             transfers[index].unansweredCount += 1
-            // Stop sending deltas: the follower may have restarted without its state, or with a release that knows none.
+            // After many timeouts, send whole parts instead of deltas against the follower's own snapshot. The follower
+            // may have restarted without that snapshot, or with a release that cannot decode deltas.
             if transfers[index].unansweredCount > 7 { transfers[index].signature = nil }
             reads += fillWindow(of: index)
         }
@@ -198,17 +200,17 @@ struct SnapshotSender: Sendable {
         return [.snapshot(.close(transfer.snapshot.last.index))]
     }
 
-    /// Cancels a transfer whose snapshot file is gone or unreadable.
+    /// Cancels a snapshot transfer because the file on this member is gone or unreadable.
     ///
-    /// That is not the follower's fault. So its failure count is reset, and its next transfer can delay snapshots
-    /// again.
+    /// That is not the follower's fault, so its count of failed transfers is reset. Its next transfer may then delay
+    /// this member's new snapshots again: see ``holdsLog``.
     mutating func fileWasLost(for follower: MemberID) {
         cancel(follower)
         failures.forget(follower)
     }
 
     /// Records that a follower has sent a frame, which keeps its snapshot transfer from being cancelled.
-    /// - Returns: True if the follower's last transfer was cancelled, and it is time for the next.
+    /// - Returns: True if the last snapshot transfer to this follower was cancelled, and a new one may start now.
     mutating func heard(from follower: MemberID, at now: MonotonicTime) -> Bool {
         if let index = transfers.firstIndex(where: { $0.follower == follower }) {
             transfers[index].lastContact = now
@@ -243,7 +245,8 @@ struct SnapshotSender: Sendable {
         return reads
     }
 
-    /// Makes a follower wait for the next snapshot.
+    /// Postpones the snapshot transfer to a follower until this member has taken a new snapshot, because the newest one
+    /// is damaged.
     mutating func postpone(_ follower: MemberID) {
         if !waiting.contains(follower) { waiting.append(follower) }
     }
