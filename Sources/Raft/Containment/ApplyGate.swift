@@ -6,12 +6,13 @@ struct ApplyGate: Sendable {
     var decisions: SkipDecisions
     /// The commands after the applied index at which this member has crashed or was killed.
     private(set) var suspects: [CrashHistory.Suspect]
-    /// The commands that this member has skipped, until it applies the later entries that decide to skip them.
+    /// The commands that this member has skipped because the group decided so. Each stays listed until the member
+    /// applies the later log entry that holds the decision.
     private(set) var skipped: [CommandPosition]
     private(set) var skipCount: Int = 0
     /// The first entry that must not be applied; nil if there is none.
     private(set) var barrier: LogIndex?
-    /// The first entry that must not be applied, once all entries before it have been.
+    /// The log entry at ``barrier``, which must not be applied; nil until applying has reached it.
     var heldEntry: LogEntry?
     /// The first command at which this member has crashed repeatedly and that keeps it from applying further, if any.
     private(set) var blocker: CrashHistory.Suspect?
@@ -34,9 +35,11 @@ struct ApplyGate: Sendable {
         return heldEntry == nil ? barrier : barrier.previous
     }
 
-    /// Recomputes the first entry that must not be applied, from the recorded crashes and the skip decisions.
-    /// - Parameter settled: The last entry that is committed and on this member's disk. Only skip decisions up to there
-    ///   let applying continue, so that a crash at a later command cannot bring an earlier one back.
+    /// Recomputes the first entry that must not be applied, from the recorded crashes and the decisions to skip
+    /// commands.
+    /// - Parameter settled: The last entry that is committed and on this member's disk. Applying continues past a
+    ///   skipped command only once its decision is at or before this entry. Otherwise a crash at a later command could
+    ///   lose the decision, and the restarted member would face the earlier command again.
     mutating func update(applied: LogIndex, settled: LogIndex) {
         for decision in decisions.all where decision.index <= applied {
             skipped.removeAll { $0 == decision.command }
@@ -75,8 +78,10 @@ struct ApplyGate: Sendable {
 
     mutating func retry(_ position: CommandPosition) { retried.append(position) }
 
-    /// Returns which commands of the next entry to skip, and whether to hide the entry from watchers; nil if the entry
-    /// is an ordinary one. Call it once, just before applying.
+    /// Returns how to apply an entry that has crashed this member or has commands that the group decided to skip: which
+    /// commands to skip, and whether to hide the entry from watchers. It returns nil for any other entry.
+    ///
+    /// It records the commands as skipped, so call it once, just before applying the entry.
     mutating func precautions(for entry: LogIndex, commit: LogIndex) -> Precautions? {
         let offsets: [UInt32] = decisions.offsets(in: entry, decidedThrough: commit)
         skipped += offsets.map { CommandPosition(index: entry, offset: $0) }

@@ -7,8 +7,8 @@
 
     init(_ word: UnsafeMutablePointer<UInt64>) { unsafe self.word = word }
 
-    /// Notes which command of the entry is running, in case it crashes the process.
-    /// - Parameter offset: `UInt32.max` for an entry's work outside its commands.
+    /// Notes which command of the log entry is running, so that a crash of the process can be attributed to it.
+    /// - Parameter offset: The command's position in its entry; `UInt32.max` for the entry's work outside its commands.
     @inline(__always)
     func move(to offset: UInt32) { unsafe word.pointee = UInt64(offset) }
 }

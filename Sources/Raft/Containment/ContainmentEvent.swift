@@ -4,7 +4,8 @@
 public struct ContainmentEvent: Sendable, CustomStringConvertible {
     /// What happened.
     public enum Kind: Hashable, Sendable {
-        /// The member has stopped applying at a command that keeps crashing it, or the way to end that halt has changed.
+        /// The member has stopped applying at a command that keeps crashing it, or the way to end that halt has
+        /// changed.
         case halted(Halt)
         /// The member tries again to apply a command at which it has crashed.
         case retrying(CommandPosition)
@@ -70,13 +71,14 @@ public struct ContainmentEvent: Sendable, CustomStringConvertible {
     }
 }
 
-/// What the handling of commands that crash members asks of a member's driver.
+/// An output for a member's driver (the code that performs its I/O) about commands that crash members.
 package enum ContainmentOutput: Sendable {
     case event(ContainmentEvent)
-    /// The new upper bound on the entries that earlier runs may have applied (``CrashHistory/horizon``). Record it
-    /// before sending the frames of the same output.
+    /// The new upper bound on the entries that this member may have applied before its last start
+    /// (``CrashHistory/horizon``). The driver must record it before it sends the frames that the replica emitted with
+    /// it.
     case horizon(LogIndex?)
-    /// The result for all pending calls to skip a command: nil for success.
+    /// The result for all callers that wait for their request to skip a crashing command: nil for success.
     case skipEnded(SkipError?)
     /// The next entries that the member cannot apply, because it is halted at the crashing command `culprit`.
     case held([LogEntry], culprit: CommandPosition)

@@ -16,7 +16,8 @@ final class ContainmentState: @unchecked Sendable {
     var nextSnapshotRequest: MonotonicTime = .zero
     /// The earliest time to report another rejected command. They are reported at most once a second.
     var nextRejectionEvent: MonotonicTime = .zero
-    /// A command that the group has skipped but this member has executed. It is cleared when `Member` is told of it.
+    /// A command that this member has executed although the group decided to skip it, so that the member must rebuild
+    /// its state. It is cleared when `Member` is told of it.
     var violation: CommandPosition?
 
     init(gate: ApplyGate, survey: HaltSurvey, inspector: CommandInspector) {
@@ -39,7 +40,8 @@ final class ContainmentState: @unchecked Sendable {
 
 /// What every event-loop iteration needs to know about commands that crash the member. See ``ContainmentState``.
 struct ContainmentSummary: Sendable {
-    /// The last entry to fetch for applying. See ``ApplyGate/limit``.
+    /// The last entry to fetch for applying. It is bounded only while a command that crashes the member, or a decision
+    /// to skip one, blocks the log. See ``ApplyGate/limit``.
     var limit: LogIndex = LogIndex(.max)
     /// False while no unapplied command has crashed the member, and no decision to skip a command is pending.
     var isActive: Bool = false

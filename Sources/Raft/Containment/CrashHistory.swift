@@ -2,35 +2,37 @@
 
 /// How one run of a member ended, from its start to its stop or crash.
 package struct RunEnd: Sendable, Equatable {
-    /// The ways in which a run can end. The raw values are stored on disk, and equal those of `CrashNote.Reason`.
+    /// The ways in which a member's run, from one start to its stop or crash, can end. The raw values are stored on
+    /// disk, and equal those of `CrashNote.Reason`.
     package enum Kind: UInt64, Sendable {
-        /// `SIGKILL` or a power cut. The recorded position and applied index are out of date, unless the member was
-        /// still catching up.
+        /// The member died by `SIGKILL` or a power cut, so no signal handler could record where it was. The position
+        /// and applied index in the crash file are out of date, unless the member was still catching up after its
+        /// start: only then does it keep the file current.
         case killed = 0
         case stopped = 1
         case trapped = 2
         case outOfMemory = 3
-        /// Other code crashed the process while this member was not applying an entry.
+        /// The process crashed while this member was not applying an entry, so none of its commands is blamed.
         case idle = 4
         /// Another thread crashed the process while this member was applying an entry.
         case interrupted = 5
     }
 
     package var kind: Kind = .killed
-    /// The command that was being applied when the run ended. `CommandPosition(endOf:)` stands for an entry's work
-    /// outside its commands.
+    /// The command that the member was applying when it stopped or crashed. `CommandPosition(endOf:)` stands for an
+    /// entry's work outside its commands.
     package var position: CommandPosition?
     /// An upper bound on the entries that earlier runs have applied (``CrashHistory/horizon``), not counting this run.
     package var horizon: LogIndex?
-    /// The highest index that the run's state reached.
+    /// The highest log index that the member applied between its start and its stop or crash.
     package var applied: LogIndex = .zero
 
     package init() {}
 
-    /// True if the run certainly applied nothing after ``applied``.
+    /// True if ``applied`` is exact: the member certainly applied no later entry before it stopped or crashed.
     var isExact: Bool { kind != .killed && kind != .interrupted }
 
-    /// The position of the command that may have crashed this run, if any.
+    /// The position of the command that may have caused the member to crash, if any.
     var culprit: CommandPosition? {
         switch kind {
         case .killed, .trapped, .outOfMemory: position
@@ -52,8 +54,8 @@ package struct CrashHistory: Sendable, Equatable {
         package var neverCompleted: Bool
         /// True if the member was restarted while it was halted at this crashing command. It then tries it once more.
         package var mayRetry: Bool = false
-        /// True if the member crashed even when it only read the command's name or skipped it. It then
-        /// does neither again.
+        /// True if the member crashed at this command even though it did not execute it, but only read its name or
+        /// skipped it. The member then does neither again.
         var isUntouchable: Bool = false
 
         package var halts: Bool { traps + kills >= 2 }
@@ -70,7 +72,7 @@ package struct CrashHistory: Sendable, Equatable {
     /// - Parameter isNewMember: Whether the member has never applied an entry.
     package init(isNewMember: Bool) { horizon = isNewMember ? .zero : nil }
 
-    /// Updates the crash history with the way in which the last run ended.
+    /// Updates the crash history with how the member's previous run ended: by a clean stop, a crash or a kill.
     package mutating func record(_ end: RunEnd) {
         horizon = end.isExact ? end.horizon.map { max($0, end.applied) } : nil
         let culprit: CommandPosition? = end.culprit
@@ -88,7 +90,8 @@ package struct CrashHistory: Sendable, Equatable {
         suspects.append(suspect)
     }
 
-    /// Allows a retry of the crashing commands, because the next run has another executable, which may not have the bug.
+    /// Allows a retry of the crashing commands, because the next run has another executable, which may not have the
+    /// bug.
     mutating func recordNewProgram() {
         for index in suspects.indices { suspects[index].allowRetry() }
     }
@@ -105,7 +108,8 @@ extension CrashHistory.Suspect {
     /// True if the next run does not execute this command, because it has crashed the member repeatedly.
     package var isAvoided: Bool { halts && !mayRetry && !mayBeInnocent }
 
-    /// True if the only evidence against the command is two kills, which can hit any long command by chance.
+    /// True if the member has never trapped at this command, and was only killed there twice (by a signal, a power cut
+    /// or lack of memory). That can happen to any long command by chance.
     var mayBeInnocent: Bool { traps == 0 && kills == 2 }
 
     fileprivate mutating func allowRetry() {
@@ -114,8 +118,9 @@ extension CrashHistory.Suspect {
 
     fileprivate mutating func outlive(_ end: RunEnd) {
         if end.applied >= position.index || !end.isExact && !isAvoided { neverCompleted = false }
-        // A restart allows a retry of the command, but only up to a number of kills. Without that bound, two groups in
-        // one process could keep killing the process, and so keep restarting each other.
+        // Restarting a halted member allows it to retry the crashing command. But a kill counts as a restart only while
+        // the command has at most three kills on record. Without that bound, two groups in one process could keep
+        // killing the process with their retries, and each kill would allow the other group another retry.
         let isRestart: Bool =
             end.kind == .stopped || end.kind == .killed && end.position == nil && kills <= 3
         if isRestart { allowRetry() }

@@ -26,7 +26,8 @@ public struct Halt: Hashable, Sendable {
     public struct Risks: Hashable, Sendable {
         /// The members that cannot be asked. They may have applied and acknowledged the crashing command.
         public internal(set) var unreachable: [MemberID] = []
-        /// The members that cannot prove that they never completed the crashing command, as after an upgrade.
+        /// The members that crashed at the command, but cannot prove that they never completed it earlier. For example,
+        /// a member has no such proof after an upgrade from a release that recorded no crashes.
         public internal(set) var unproven: [MemberID] = []
         /// The members that were killed or ran out of memory at the command, so it may not be at fault.
         public internal(set) var killed: [MemberID] = []
@@ -47,8 +48,9 @@ public struct Halt: Hashable, Sendable {
 }
 
 extension Halt {
-    /// Returns the halt with other ids for its members, such as those of the nodes that host them.
-    /// - Parameter transform: Maps the id of a member.
+    /// Returns a copy in which the member ids in ``resolution`` are replaced, for example by the ids of the nodes that
+    /// host those members.
+    /// - Parameter transform: Returns the id to use in place of a member's id.
     public func mapMembers(_ transform: (MemberID) -> MemberID) -> Halt {
         var halt: Halt = self
         switch resolution {
@@ -88,7 +90,8 @@ extension Halt.Resolution: CustomStringConvertible {
         }
     }
 
-    /// One or more clauses for an operator, separated by semicolons.
+    /// Tells an operator how the halt at the crashing command will end, or what it waits for, in one or more clauses
+    /// separated by semicolons.
     public var description: String {
         switch self {
         case .noLeader: "there is no leader; start a majority of the members"
@@ -105,7 +108,7 @@ extension Halt.Resolution: CustomStringConvertible {
 }
 
 extension Halt.Risks: CustomStringConvertible {
-    /// One clause for each risk, separated by semicolons.
+    /// The reasons why the crashing command is not skipped automatically: one clause for each, separated by semicolons.
     public var description: String {
         let clauses: [String] = [
             (unreachable, "cannot be reached and may have applied the command"),

@@ -23,8 +23,8 @@ package struct HaltReport: Sendable, Equatable {
     var lastIndex: LogIndex
     /// What the sender knows about the command that keeps crashing it; nil if the sender is not halted.
     var evidence: Evidence?
-    /// The receiver's newest incarnation from which the sender has a halt report. The sender ignores the reports of
-    /// earlier incarnations.
+    /// The newest incarnation of this report's receiver from which the sender has a halt report. This tells a restarted
+    /// receiver that the sender now ignores the reports of its earlier incarnations.
     var acknowledged: StreamID = StreamID(rawValue: 0)
     /// How the sender expects to get past the crashing command, if it is halted at one.
     var resolution: Halt.Resolution = .noLeader

@@ -16,14 +16,16 @@ struct HaltResolver: Sendable {
     var skipDeadline: MonotonicTime?
     /// The bytes of the crashing command; nil if the crashes were not in a command.
     let command: ByteReader?
-    /// When a leader tries the crashing command again by itself; nil if it does not.
+    /// When this member, if it leads and the halt still needs an operator, retries the crashing command on its own. It
+    /// is nil unless the only evidence against the command is two kills, which may have been chance.
     private let retryTime: MonotonicTime?
     private let suspect: CrashHistory.Suspect
     private let isSkippable: Bool
     /// The term in which this member last tried to resolve its halt, and when it first tried in that term.
     private var asking: (term: Term, since: MonotonicTime)?
-    /// The leader's last index when it acknowledged this incarnation, and so stopped using the halt reports of earlier
-    /// runs. A retry of the crashing command waits until this index is committed.
+    /// The leader's last index when it acknowledged this member's restart, and so stopped using the halt reports from
+    /// before it. Any skip decision based on those reports is at or before this index, so a retry of the crashing
+    /// command waits until the index is committed.
     private var fence: LogIndex?
 
     /// - Parameter label: The crashing command's name, and whether it may be skipped; nil if the crashes were not in a
@@ -82,7 +84,8 @@ struct HaltResolver: Sendable {
         return .appendSkip(command)
     }
 
-    /// True once no further skip decision can be committed that is based on reports from this member's earlier runs.
+    /// True once this restarted member may retry the crashing command: no further decision to skip it can be committed
+    /// that is based on the halt reports that the member sent before its restart.
     private mutating func passesFence(
         _ core: RaftCore, _ leader: HaltSurvey.Contact?, _ stream: StreamID
     ) -> Bool {
@@ -96,7 +99,8 @@ struct HaltResolver: Sendable {
     private mutating func follow(
         _ leader: MemberID, _ survey: HaltSurvey, at now: MonotonicTime
     ) -> Step? {
-        // A leader of an older release never halts at a crashing command, so ask it for a snapshot.
+        // A leader that runs an older release sends no halt reports and never halts at a crashing command. So ask it
+        // for a snapshot, which would take this member past the command.
         if survey[leader]?.takesReports == false { return fetch(from: leader) }
         let report: HaltReport? = survey.report(of: leader, at: now)
         if let report, report.applied >= suspect.position.index { return fetch(from: leader) }

@@ -3,7 +3,7 @@
 /// The ``HaltReport``s about crashing commands that a member has received in one term, and what a halted leader
 /// concludes from them.
 struct HaltSurvey: Sendable {
-    /// A peer that was heard in this term.
+    /// A peer from which this member has heard in the current term, and its latest report about a crashing command.
     struct Contact: Sendable {
         let member: MemberID
         var heardAt: MonotonicTime
@@ -76,8 +76,8 @@ struct HaltSurvey: Sendable {
             if let report, report.applied >= entry, report.commit >= lastDecision {
                 return Verdict(resolution: .installingSnapshot(from: member))
             }
-            // An older release neither halts at a crashing command nor reports. If it leads, the others
-            // can ask it for a snapshot.
+            // A voter that runs an older release neither halts at a crashing command nor sends halt reports. So treat
+            // it as the source of a snapshot: once it is the leader, the halted members can ask it for one.
             if let contact = self[member], !contact.takesReports, now - contact.heardAt < timeout,
                 configuration.hasVote(member)
             {
@@ -95,12 +95,13 @@ struct HaltSurvey: Sendable {
             }
         }
         guard pending.isEmpty else { return Verdict(resolution: .waiting(for: pending)) }
-        // The unreachable members may have to rebuild their state if the command is skipped, so the
-        // others must be a majority.
+        // An unreachable member may have executed the crashing command, and then has to rebuild its state if the
+        // command is skipped. So the reachable members must be a majority.
         guard configuration.quorumSatisfies({ !risks.unreachable.contains($0) }) else {
             return Verdict(resolution: .noLeader)
         }
-        // If members crash at different commands of the entry, choose the last: only that one has completed on no member.
+        // If members crash at different commands of the entry, skip the last of those commands. Each earlier one has
+        // completed on a member that crashed later in the entry.
         let commands: [HaltReport.Evidence] = halted.map(\.evidence).filter(\.isSkippable)
         guard let command = commands.map(\.position).max() else {
             return Verdict(resolution: .cannotSkip)

@@ -21,10 +21,11 @@ public struct HeldCommand: Sendable {
     }
 }
 
-/// How far a member has reported the entries that it cannot apply while it is halted at a crashing command.
+/// The progress of a member that is halted at a crashing command in passing its unapplied log entries to the
+/// application, which observes their commands as ``HeldCommand``s.
 struct HeldLogScan: Sendable {
     let culprit: CommandPosition
     var next: LogIndex
-    /// True while entries are being read from disk.
+    /// True while the next unapplied entries are being read from disk.
     var isReading: Bool = false
 }

@@ -11,14 +11,16 @@ struct HorizonTracker: Sendable {
 
     init(_ index: LogIndex?) { self.index = index }
 
-    /// Discards the bound on applied entries, because this leader replicates to a removed member that may apply more.
+    /// Discards the upper bound on applied entries, because this leader still replicates to a removed member, which may
+    /// apply entries beyond the bound.
     /// - Returns: Whether ``index`` has changed.
     mutating func invalidate() -> Bool {
         request = nil
         return index.take() != nil
     }
 
-    /// The id with which to ask for a read index now, if it is time to.
+    /// Returns the id for a read index request to send now, whose answer becomes the bound on applied entries; nil if
+    /// that bound is known, or if the pending request is not yet due to be repeated.
     mutating func nextRequest(
         at now: MonotonicTime, retry: Interval, makeID: () -> UInt64
     ) -> UInt64? {

@@ -6,7 +6,9 @@ struct ProposalFilter: Sendable {
     /// the crash is likely to send it again.
     private var banned: (bytes: [UInt8], until: MonotonicTime)?
 
-    /// The same for a large command. Its bytes are not at hand when it is skipped, so it is known by its name.
+    /// The name of the last large (multi-entry) command that the group has skipped because it crashed members, and
+    /// until when large commands of that name are rejected. Its bytes are not at hand when it is skipped, so only the
+    /// name can identify a repeat.
     private var bannedLarge: (name: String, until: MonotonicTime)?
 
     var hasBan: Bool { banned != nil }
@@ -15,7 +17,9 @@ struct ProposalFilter: Sendable {
         bannedLarge = (name, now + .seconds(60))
     }
 
-    /// Whether a large command may repeat a recently skipped one, and cannot be the retry of one that was executed.
+    /// Whether to reject a large command because it has the name of one that crashed members and that the group has
+    /// recently skipped. A command with a session stamp or an idempotency token is never rejected, because it may be
+    /// the retry of one that was executed.
     func bans(_ command: LargeCommand, _ label: CommandLabel, at now: MonotonicTime) -> Bool {
         guard let bannedLarge else { return false }
         return command.form == .plain && label.name == bannedLarge.name && now < bannedLarge.until
@@ -25,8 +29,9 @@ struct ProposalFilter: Sendable {
         banned = (command.copy(command.position..<command.end), now + .seconds(60))
     }
 
-    /// Puts a ``RejectedRecord`` in the place of each command that repeats a recently skipped one, or needs a later
-    /// machine version than `active`.
+    /// Puts a ``RejectedRecord`` in the place of each proposed command that must not run: one that equals a command
+    /// which crashed members and which the group has recently skipped, or one that needs a later machine version than
+    /// `active`.
     /// - Returns: How many commands were replaced, and why the last one was.
     mutating func apply(
         to chunks: inout [OutboxChunk], active: MachineVersion, _ inspector: CommandInspector,
@@ -52,8 +57,8 @@ struct ProposalFilter: Sendable {
         against record: CommandRecord, active: MachineVersion, _ inspector: CommandInspector
     ) -> ContainmentEvent.Kind? {
         guard let command = record.command else { return nil }
-        // Reject a repeat of the skipped command, unless it has a session stamp or an idempotency token. Such a command
-        // may be the retry of one that was executed before the crash.
+        // Reject a copy of the command that the group skipped for crashing members. But accept one with a session stamp
+        // or an idempotency token, because it may be the retry of a command that was executed before the crash.
         if !record.head.keepsOutput, command.remaining == banned?.bytes.count,
             command.copy(command.position..<command.end) == banned?.bytes
         {

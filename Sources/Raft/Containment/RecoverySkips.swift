@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Finds the commands that a ``DisasterRecovery`` must not execute: those that the group has skipped, and those at which
-/// the member was halted.
+/// Finds the commands that a ``DisasterRecovery`` must not execute: those that the group has skipped, and those at
+/// which the member was halted.
 struct RecoverySkips {
-    /// The commands that the recovery has skipped because they kept crashing the member, without a decision of the group.
+    /// The commands that the recovery has skipped because they kept crashing the member, without a decision of the
+    /// group.
     private(set) var undecided: [CommandPosition] = []
     private var decisions: SkipDecisions = SkipDecisions()
     private let suspects: [CrashHistory.Suspect]
@@ -20,8 +21,10 @@ struct RecoverySkips {
         _ = try log.replay(after: start) { decisions.note($0) }
     }
 
-    /// Returns which commands of an entry the disaster recovery skips; nil for an ordinary entry.
-    /// - Throws: `.undecodableEntry` if the member was halted in the entry, but not at a command that can be skipped.
+    /// Returns which commands of an entry the disaster recovery skips: those that the group decided to skip, and those
+    /// that kept crashing the member. It returns nil if the entry has no skipped command and never crashed the member.
+    /// - Throws: `.undecodableEntry` if the member kept crashing in the entry, but not at a command that can be
+    ///   skipped.
     mutating func precautions(for entry: LogEntry) throws(RaftError) -> Precautions? {
         var offsets: [UInt32] = decisions.offsets(in: entry.index, decidedThrough: LogIndex(.max))
         let suspects: [CrashHistory.Suspect] = suspects.filter { $0.position.index == entry.index }

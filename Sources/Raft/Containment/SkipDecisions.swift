@@ -30,12 +30,12 @@ package struct SkipDecisions: Sendable, Equatable {
     }
 }
 
-/// How to apply an entry at which a member has died.
+/// How to apply a log entry that has crashed a member, or that has commands which the group decided to skip.
 package struct Precautions: Sendable {
-    /// The offsets of the commands to skip.
+    /// The positions, within the log entry, of the commands that must not be executed.
     package let skipped: [UInt32]
-    /// True if the member has crashed outside the entry's commands. An observer of applied entries may be the cause, so
-    /// none sees the entry.
+    /// True if the member has crashed while applying this entry, but outside its commands. An observer of applied
+    /// entries may have caused that crash, so the entry is hidden from all observers.
     var isUnwatched: Bool = false
 
     package init(skipping skipped: [UInt32]) { self.skipped = skipped }

@@ -31,8 +31,8 @@ package enum Event: Sendable {
     case resign
     /// Tell a follower of the commit index now.
     case announceCommit(to: MemberID)
-    /// Tell a follower, whose client waits for a commit, how far the leader has synced its log, so that the follower can
-    /// commit by itself. It has no effect unless the leader and that follower are a majority.
+    /// Tell a follower, whose client waits for a commit, how far the leader has synced its log, so that the follower
+    /// can commit by itself. It has no effect unless the leader and that follower are a majority.
     case announceSync(to: MemberID, through: LogIndex)
     /// A new connection to a member is open. Messages that were sent on the previous one may have been lost.
     case connected(MemberID)

@@ -33,8 +33,8 @@ package struct Progress: Sendable {
     var promisedRound: UInt64 = 0
     /// The newest heartbeat round whose reply showed entries that the follower had received but not synced.
     ///
-    /// Only such a reply gives an upper bound on what the follower has synced. After a restart, other replies may
-    /// report less than is on its disk.
+    /// Only in such a reply is the reported durable index also an upper bound on what the follower has synced. After a
+    /// restart of the follower, other replies may report less than is on its disk.
     var unsyncedRound: UInt64 = 0
     /// True while entries for this follower are being read from disk.
     package var isFetching = false
@@ -149,7 +149,8 @@ package struct Progress: Sendable {
         }
     }
 
-    /// Handles a rejected append message: returns to probing at `resumption`, but not before the entry after the match index.
+    /// Handles a rejected append message: returns to probing at `resumption`, but not before the entry after the match
+    /// index.
     /// - Parameter attempt: The attempt number of the rejected message.
     /// - Returns: False if the rejection is stale, and was ignored.
     package mutating func rejected(

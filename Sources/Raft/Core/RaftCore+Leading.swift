@@ -39,7 +39,8 @@ extension RaftCore {
         replicateToAll(at: now, into: &effects)
     }
 
-    /// Handles the leader's timer: checks the quorum, continues or abandons a leadership transfer, and sends heartbeats.
+    /// Handles the leader's timer: checks the quorum, continues or abandons a leadership transfer, and sends
+    /// heartbeats.
     mutating func leaderDeadlinePassed(at now: MonotonicTime, into effects: inout Effects) {
         guard let leadership else { return }
         guard now >= leadership.heartbeatDeadline else {

@@ -10,7 +10,8 @@ extension RaftCore {
         guard let waiting = leadership?.reads.waiting.count, waiting < options.waitingReads,
             let started = leadership?.reads.started
         else {
-            // Only a local read is refused explicitly. A follower gets no reply, and repeats its request after a timeout.
+            // Only a local read is refused explicitly. A follower gets no reply, and repeats its request after a
+            // timeout.
             if case .local(let id) = origin { effects.add(.readRefused(id)) }
             return
         }

@@ -3,7 +3,8 @@
 // Requirements that were added to public protocols. A type that relies on a default gets a warning.
 
 extension Transport {
-    /// Does nothing: the transport keeps the peers that it started with, so it cannot reach a member that is added later.
+    /// Does nothing: the transport keeps the peers that it started with, so it cannot reach a member that is added
+    /// later.
     @available(*, deprecated, message: "implement connect(to:) to support membership changes")
     public func connect(to peers: [Peer]) {}
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// The async methods formerly took `Interval` instead of `Duration`. A literal such as `.seconds(1)`
-// selects the `Duration` overload.
+// Deprecated overloads from when the async methods took `Interval` instead of `Duration`. They are disfavored, so an
+// argument that fits both types, such as `.seconds(1)`, selects the `Duration` overload.
 extension RaftNode where Machine: ~Copyable {
     /// Proposes a command.
     /// - Parameters:

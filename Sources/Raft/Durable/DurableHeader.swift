@@ -44,10 +44,11 @@ struct DurableHeader {
     let cluster: ClusterID
     /// The last log entry that the state machine's files reflect. A transaction never ends within an entry.
     var index: LogIndex
-    /// The number of executed commands after which all cached replies are stored, in the metadata
-    /// keys from ``firstKey`` on.
+    /// The count of executed commands at which the stored replies begin. The cached replies of all later commands are
+    /// in the metadata keys from ``firstKey`` on.
     var repliesAfter: UInt64
-    /// The metadata keys from here up to ``firstKey`` hold obsolete replies that have yet to be deleted.
+    /// The first metadata key that still holds cached replies. Those before ``firstKey`` are obsolete, because a
+    /// snapshot contains them, and have yet to be deleted.
     var oldestKey: Int64 = 1
     var firstKey: Int64 = 1
     var nextKey: Int64 = 1

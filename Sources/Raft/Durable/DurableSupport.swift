@@ -18,8 +18,8 @@ struct DurableLocation: Sendable {
 protocol DurableControl: AnyObject {
     /// The first failure, if any. Once it is set, the state machine is not called again.
     var failure: RaftError? { get }
-    /// While the member replays log entries that the state machine has already committed, the index
-    /// of the last such entry. Otherwise nil.
+    /// While the member replays log entries whose effects the durable state machine has already stored in its own
+    /// files, the index of the last such entry. Otherwise nil.
     var replayEnd: LogIndex? { get }
     /// The size of the cached replies in the state machine's metadata, which the next snapshot would make obsolete.
     var replyBytes: Int { get }

@@ -14,10 +14,12 @@ struct ReplyJournal {
     private var uncommitted: ByteWriter = ByteWriter()
     /// While stored replies are replayed: the unread part of the current metadata value, and the next key to load.
     private var replay: (reader: ByteReader, key: Int64)
-    /// The log index, the number of executed commands and the next metadata key when the latest snapshot began.
+    /// The log index, the number of executed commands and the next metadata key when the latest snapshot began. Once
+    /// that snapshot is on disk, the cached replies under earlier keys can be deleted.
     private var snapshot: (index: LogIndex, count: UInt64, key: Int64)?
 
-    /// The most obsolete metadata keys that one transaction deletes, which bounds the work added to it.
+    /// The most metadata keys with obsolete cached replies that one transaction of the state machine deletes. The limit
+    /// bounds the work that this cleanup adds to a transaction.
     private static var deletionsPerCommit: Int64 { 16 }
 
     init(_ header: DurableHeader) {
@@ -32,7 +34,8 @@ struct ReplyJournal {
         reply.write(to: &uncommitted)
     }
 
-    /// Returns the metadata changes to commit with the transaction that ends after the entry at `index`.
+    /// Returns the metadata changes for the state machine's transaction that ends after the entry at `index`: the new
+    /// header, the buffered replies, and deletions (nil values) of some obsolete replies.
     mutating func commit(_ executed: ExecutionCount, through index: LogIndex) -> [(
         key: Int64, value: [UInt8]?
     )] {
@@ -67,7 +70,8 @@ struct ReplyJournal {
         snapshot = (index, header.executed.count, header.nextKey)
     }
 
-    /// Marks for deletion the stored replies that a durable snapshot's session table now contains.
+    /// Records that the snapshot at `index` is on disk. Its session table contains the cached replies up to there, so
+    /// their copies in the state machine's metadata are marked for deletion.
     mutating func noteSnapshot(at index: LogIndex) {
         guard let snapshot, snapshot.index == index else { return }
         (header.repliesAfter, header.firstKey) = (snapshot.count, snapshot.key)

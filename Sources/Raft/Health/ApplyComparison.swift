@@ -4,7 +4,7 @@
 struct ApplyProgress: Sendable, Equatable {
     var index: LogIndex
     var nanoseconds: UInt64
-    /// The total apply time covers the entries after this index.
+    /// The applied index at which the member began to measure. ``nanoseconds`` covers the entries after it.
     var origin: LogIndex = .zero
 }
 
@@ -30,7 +30,8 @@ struct ApplyHistory: Sendable {
         guard let last = samples.first(where: { $0.index >= end }), last.origin <= start else {
             return nil
         }
-        // If no sample is as old as `start`, use the peer's total apply time, which includes the older entries.
+        // If none of the peer's progress samples is at or before `start`, use its total apply time. That includes older
+        // entries, so it is still an upper bound.
         return last.nanoseconds - (samples.last { $0.index <= start }?.nanoseconds ?? 0)
     }
 }
@@ -43,7 +44,8 @@ struct ApplyComparison: Sendable {
     /// When the state machine began to wait for the disk; nil if it is not waiting.
     private var waitingSince: MonotonicTime?
     private var origin: LogIndex?
-    /// This member's apply progress when it fell behind a majority of the others, and the index that they had applied.
+    /// This member's apply progress at the moment when it fell behind a majority of the others, and the index that this
+    /// majority had applied by then; nil while it is not behind.
     private var lag: (start: ApplyProgress, target: LogIndex)?
 
     /// A member counts as degraded if it takes this many times as long as a majority to apply the same entries.
@@ -51,9 +53,10 @@ struct ApplyComparison: Sendable {
 
     mutating func beginWait(at now: MonotonicTime) { waitingSince = waitingSince ?? now }
 
-    /// Adds the time that the state machine has spent applying entries since `now`, and any wait for the disk before it.
-    /// - Parameter isTakingSnapshot: If true, the applying time does not count against this member. It includes copying
-    ///   changed values for the snapshot, which the other members do at other times.
+    /// Adds to this member's total apply time: a slice of applying that began at `now`, and any wait for the disk that
+    /// preceded the slice.
+    /// - Parameter isTakingSnapshot: If true, the slice does not count towards judging this member slow. It includes
+    ///   copying changed values for the snapshot, which the other members do at other times.
     mutating func add(_ slice: Interval, isTakingSnapshot: Bool, at now: MonotonicTime) {
         if isTakingSnapshot { lag?.start.nanoseconds &+= slice.nanoseconds }
         nanoseconds &+=

@@ -6,7 +6,7 @@ struct ClientLoad: Sendable {
     /// When the current measurement of client traffic began, and the number of bytes sent to clients until then.
     private var start: (time: MonotonicTime, byteCount: UInt64)?
     private var busyUntil: MonotonicTime = .zero
-    /// An entry that is not committed yet, and since when it has been in the log.
+    /// An uncommitted entry that is watched to see whether entries still commit, and when the watch began.
     private var uncommitted: (index: LogIndex, since: MonotonicTime)?
 
     /// Decides whether replies to clients explain a leader's slow links. Call it in each health check.
@@ -21,7 +21,8 @@ struct ClientLoad: Sendable {
         start = (time, before)
         if clock.now - time >= clock.limit {
             start = (clock.now, byteCount)
-            // If client traffic was heavy, excuse slow links for as long as a link counts as blocked after a late probe.
+            // If the leader has sent clients at least the bytes of two link probes, attribute slow links to that
+            // traffic. Do so for as long as one late probe makes a link count as blocked.
             if byteCount &- before >= 2 * UInt64(clock.probeBytes) {
                 busyUntil = clock.now + clock.limit * 20
             }
@@ -31,7 +32,8 @@ struct ClientLoad: Sendable {
             uncommitted = last > core.commitIndex ? (last, clock.running) : nil
         }
         let wait: Interval = clock.running - (uncommitted?.since ?? clock.running)
-        // Allow a long wait for a commit, because a full link drops packets, and TCP can take seconds to resend them.
+        // Client traffic explains slow links only while entries still commit. Allow a long wait for a commit, because a
+        // saturated link drops packets, and TCP can take seconds to resend them.
         return clock.now < busyUntil && wait < clock.limit * 5
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What the members tell each other about their progress and their links. The first byte is 1 for a report and 2 for a probe.
+/// What the members tell each other about their progress and their links. The first byte is 1 for a report and 2 for a
+/// probe.
 package enum HealthMessage: Sendable, Equatable {
     case report(HealthReport)
     /// Padding on the bulk channel, which tests whether long messages arrive in time.
@@ -65,8 +66,8 @@ package struct HealthReport: Sendable, Equatable {
     /// True while the reporting member still waits for a link probe that the receiver of this report has announced.
     var awaitsProbe: Bool = false
     var sentAt: MonotonicTime = .zero
-    /// The ``sentAt`` of the receiver's last health report plus the time since it arrived, from which the receiver
-    /// computes the round-trip time; zero if there is no such report.
+    /// The ``sentAt`` of the last health report that came from this report's receiver, plus the time since that report
+    /// arrived; zero if none has. The receiver subtracts it from its own clock to get the round-trip time.
     var echo: MonotonicTime = .zero
 
     func state(from sender: MemberID) -> LinkState {

@@ -95,7 +95,8 @@ struct HealthMonitor: Sendable {
     // MARK: Checks
 
     /// Updates the health of this member and its links.
-    /// - Returns: The health reports and link probes to send. nil stands for a greeting, which every release accepts.
+    /// - Returns: The health reports and link probes to send. A nil message is for a peer that is not known to support
+    ///   them. That peer is sent a greeting instead: a bootstrap message, which every release accepts.
     mutating func check(
         _ core: RaftCore, applied: LogIndex, isDiskStalled: Bool, at now: MonotonicTime
     ) -> [(peer: MemberID, message: HealthMessage?)] {
@@ -186,7 +187,8 @@ struct HealthMonitor: Sendable {
             \.link)
         if let cause { new.degradedMembers = [DegradedMember(member: map.own, cause: cause)] }
         for index in peers.indices {
-            // A member whose health reports do not arrive cannot say that it is degraded, so infer that from its links.
+            // A peer whose health reports do not arrive cannot say that it is degraded. So count it as degraded if
+            // blocked links cut it off from a majority.
             let isCutOff: Bool =
                 peers[index].report == nil && peers[index].link == .blocked
                 && map.isCutOff(peers[index].id)

@@ -32,7 +32,7 @@ struct LinkMap {
         }
     }
 
-    /// The links that do not work although their senders run.
+    /// The links between members that carry no messages, or only short ones, although the sending member is running.
     var missingLinks: [GroupHealth.Link] {
         if peers.allSatisfy({
             $0.link.isWorking && $0.report?.links.allSatisfy(\.state.isWorking) == true
@@ -58,8 +58,8 @@ struct LinkMap {
         if receiver == own { return peers.first { $0.id == sender }?.link ?? .unknown }
         guard let peer = peers.first(where: { $0.id == receiver }) else { return .unknown }
         if let report = peer.report { return report.state(from: sender) }
-        // A peer sends greetings instead of health reports until it has heard from this member. So if it is running but
-        // sends no report, this member's messages do not reach it.
+        // A peer sends health reports only once a message from this member has shown that it supports them. So if the
+        // peer's other messages arrive but no report does, this member's messages do not reach the peer.
         return sender == own && peer.takesReports && peer.link.isWorking ? .silent : .unknown
     }
 }

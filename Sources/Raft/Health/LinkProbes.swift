@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Measures whether long messages from one peer arrive in time.
+/// Measures whether long messages from one peer arrive in time, by timing the long probe messages that it sends.
 ///
-/// The peer announces each probe on the control channel. Any bulk bytes count towards it, so a link that is busy but fast passes.
+/// The peer announces each probe on the control channel, and sends it on the bulk channel. All bytes that arrive on the
+/// bulk channel count towards the probe's size, so a link that is busy but fast passes the test.
 struct ProbeReceiver: Sendable {
     /// The bytes that have arrived on the bulk channel since the wait for a link probe began.
     var bulkBytes: Int = 0
@@ -28,7 +29,8 @@ struct ProbeReceiver: Sendable {
     }
 
     mutating func announce(_ number: UInt32, grace: Interval, _ clock: HealthClock) {
-        // Do not wait for the probe that the first health report announces. It may have gone to an earlier incarnation.
+        // Do not wait for the link probe that the peer's first health report announces. The peer may have sent that
+        // probe before this member restarted.
         if announced == nil, arrived == 0 { arrived = number }
         guard let previous = exchange(&announced, with: number), number != previous, number != 0
         else { return }
@@ -39,7 +41,8 @@ struct ProbeReceiver: Sendable {
 
     mutating func arrive(_ number: UInt32, _ clock: HealthClock) {
         arrived = number
-        // If the newest probe is on time, the link works now, whatever has happened to earlier ones.
+        // The newest link probe has arrived, so judge the link by that probe's deadline alone. If it is on time, the
+        // link works now, even if earlier probes were late or lost.
         if number == announced, measurement != nil { measurement = newest }
         finish(clock)
     }

@@ -2,7 +2,8 @@
 
 /// Keeps a leader from resigning because of a fault of the whole network that has just ended.
 ///
-/// Probes back off on blocked links. So the links between the others may be found to work again before the leader's are.
+/// Blocked links are probed less and less often. So after the fault, the links between the followers may be found to
+/// work before the leader's links are, and the leader would wrongly conclude that it alone is cut off.
 struct LinkRetest: Sendable {
     /// When bad links cut the leader off from a majority while no other member was able to lead.
     private var strandedSince: MonotonicTime?
@@ -17,8 +18,8 @@ struct LinkRetest: Sendable {
         } else if !hasSuccessor {
             strandedSince = strandedSince ?? clock.now
         } else if let since = strandedSince.take(), end == nil, clock.now - since > clock.limit {
-            // Wait long enough to learn of a link that works again: it is probed within three times `limit`, and the
-            // health report with the result takes less than one more.
+            // Delay the leader's resignation long enough to learn of a link that works again. Such a link is probed
+            // within 3 × `clock.limit`, and the health report with the result takes less than another `clock.limit`.
             end = clock.now + clock.limit * 4
         }
         return end.map { clock.now < $0 } ?? false

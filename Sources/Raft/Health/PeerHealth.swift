@@ -3,11 +3,13 @@
 /// What a member knows about one peer, and about the link from it.
 struct PeerHealth: Sendable {
     let id: MemberID
-    /// False until a frame shows that the peer's release understands health reports and link probes (``HealthMessage``).
+    /// False until a frame shows that the peer's release understands health reports and link probes
+    /// (``HealthMessage``).
     var takesReports: Bool = false
     /// When the last frame of any kind arrived.
     var lastFrame: MonotonicTime?
-    /// When the peer's last health report, or a greeting in its place, arrived.
+    /// When the peer's last health report arrived, or the greeting that it sends instead until it knows that this
+    /// member supports such reports.
     var lastSign: MonotonicTime?
     var incoming: ProbeReceiver = ProbeReceiver()
     var outgoing: ProbeSender = ProbeSender()
@@ -40,7 +42,8 @@ struct PeerHealth: Sendable {
     /// True if the peer's last health report had too long a round trip, or a timely one is overdue.
     var isSlow: Bool { slowReports.count > 0 || isReportOverdue }
 
-    /// Records a greeting. A peer sends greetings in place of health reports, so no report is expected from it.
+    /// Records a greeting, which a peer sends instead of health reports until it knows that this member supports them.
+    /// No report is therefore expected from that peer.
     mutating func greet(at now: MonotonicTime) { (lastSign, awaitsReportSince) = (now, nil) }
 
     mutating func receive(_ new: HealthReport, at now: MonotonicTime, _ clock: HealthClock) {
@@ -94,7 +97,8 @@ struct PeerHealth: Sendable {
         guard let lastFrame, clock.now - lastFrame <= clock.limit * 3 else { return .silent }
         if isDelayed { return .blocked }
         guard let lastSign, clock.now - lastSign <= clock.limit * 2 else {
-            // Without recent health reports, a blocked link stays blocked: other frames can crowd them out for seconds.
+            // Without recent health reports the link's state is unknown, except that a blocked link stays blocked: on a
+            // congested link, other frames can delay the reports for seconds.
             return link == .blocked && lastSign != nil ? .blocked : .unknown
         }
         let probed: LinkState = incoming.state(clock)

@@ -11,15 +11,17 @@
 /// | 4 | the offset of this part in it |
 /// | … | the part's bytes |
 package struct CommandPart: Sendable {
-    /// The sequence number that the command got when it was proposed. No record has this number.
+    /// The sequence number that the whole command got when it was proposed. The log records of its parts and of its end
+    /// have their own sequence numbers, so no record has this one.
     package let command: UInt64
     package let totalBytes: Int
     package let offset: Int
     package let bytes: ByteReader
 
-    /// The number of bytes before the part's own bytes.
+    /// The size of the fields that precede the data in each part of a large command.
     static let headerLength: Int = 16
-    /// The longest payload that the log format allows: 1 GiB, including a session stamp or an idempotency token.
+    /// The most bytes that all parts of a large command may hold together in the log format: 1 GiB, including a session
+    /// stamp or an idempotency token.
     static let maximumTotalBytes: Int = 1 << 30
 
     init(from reader: inout ByteReader) throws(DecodingFailure) {
@@ -33,7 +35,7 @@ package struct CommandPart: Sendable {
         _ = try reader.skip(reader.remaining)
     }
 
-    /// Writes the fields that precede a part's own bytes.
+    /// Writes the fields that precede the data in one part of a large command.
     static func writeHeader(
         command: UInt64, totalBytes: Int, offset: Int, to writer: inout ByteWriter
     ) {
@@ -55,7 +57,8 @@ package struct CommandEnd: Sendable {
     /// The sequence number that the command got when it was proposed. Its outcome is reported under this number.
     package let command: UInt64
     let form: CommandHead.Form
-    /// A member that halts at this record cannot decode the command from it, so the proposer supplies the label.
+    /// The large command's name, and whether it may be skipped. The proposer supplies them, because a member that keeps
+    /// crashing at this end record cannot decode the command from the record alone.
     let label: CommandLabel
 
     func write(to writer: inout ByteWriter) {
@@ -65,7 +68,7 @@ package struct CommandEnd: Sendable {
         writer.write(counted: Array(label.name.utf8))
     }
 
-    /// Writes the header of the ordinary record that the parts and this record stand for.
+    /// Writes the record header that the large command would have if it had not been split into parts.
     package func writeRecordHeader(stream: StreamID, length: Int, to writer: inout ByteWriter) {
         CommandHead.write(stream, command, length: length, form, to: &writer)
     }

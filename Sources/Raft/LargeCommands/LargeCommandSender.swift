@@ -7,10 +7,10 @@ struct LargeCommand: Sendable {
     var identity: [UInt8]
     var bytes: ByteReader
 
-    /// The length of the payload that an ordinary record of the command would have.
+    /// The length of the command's whole payload before it is split: its session stamp or token, if any, and its bytes.
     var byteCount: Int { identity.count + bytes.remaining }
 
-    /// Writes a range of that payload.
+    /// Writes a range of the command's payload, which is ``identity`` followed by ``bytes``.
     func write(_ range: Range<Int>, to writer: inout ByteWriter) {
         writer.write(raw: identity[range.clamped(to: identity.indices)])
         let shift: Int = bytes.position - identity.count
@@ -23,7 +23,8 @@ struct LargeCommand: Sendable {
 /// Feeds this member's large commands into the ``Outbox``, one command at a time and a few parts at a time.
 ///
 /// Parts are ordinary records of the member's stream, so they are forwarded, resent after an election and deduplicated
-/// like commands. Commands that are proposed later queue behind the parts in flight only, and so overtake the large one.
+/// like commands. Commands that are proposed later queue behind the parts in flight only, and so overtake the large
+/// one.
 ///
 /// The end record is queued when all parts have been applied. Until then the command has certainly not taken effect, so
 /// any failure is a rejection. The members drop the parts of a command that never ends; see ``UnfinishedCommands``.
@@ -34,27 +35,32 @@ struct LargeCommandSender: Sendable {
         let totalBytes: Int
         let deadline: MonotonicTime?
 
-        /// The sequence number by which the caller knows the command.
+        /// The sequence number by which the caller knows the command, as the one-element range that failures report.
         var sequences: Range<UInt64> { end.command..<end.command + 1 }
     }
 
-    /// The commands in order of acceptance. The other properties describe the progress of the first.
+    /// The unfinished large commands, oldest first. Only the first is being sent, and the other properties describe its
+    /// progress.
     private var waiting: [Waiting] = []
-    /// The number of bytes that have gone to the outbox.
+    /// How many bytes of the current large command have been queued in the outbox as parts.
     private var offset: Int = 0
-    /// The sequence numbers of the records that are in the outbox and have not been applied, in ascending order.
+    /// The sequence numbers of the current large command's records (its parts, or its end record) that are in the
+    /// outbox and have not been applied, in ascending order.
     private var inFlight: [UInt64] = []
-    /// True once the end record has gone to the outbox. It is then the only record in flight.
+    /// True once the end record, which makes the current large command take effect, is in the outbox. All parts have
+    /// been applied by then, so it is the only record in flight.
     private var isEnding: Bool = false
-    /// True if ``feed(_:stream:_:at:into:)`` may have something to do before the next deadline.
+    /// True if a large command was accepted or removed, or parts were applied, since ``feed(_:stream:_:at:into:)`` last
+    /// ran. That method may then have more records to queue right away.
     private var hasProgress: Bool = false
 
     var isEmpty: Bool { waiting.isEmpty }
 
-    /// The total size of the commands whose outcome is not known yet, in bytes.
+    /// The total size of the large commands whose outcome is not known yet, in bytes.
     var byteCount: Int { waiting.reduce(0) { $0 + $1.totalBytes } }
 
-    /// When ``feed(_:stream:_:at:into:)`` has to be called next. The outbox has the timers of the records in flight.
+    /// When ``feed(_:stream:_:at:into:)`` has to be called next: at once if it may have more records to queue, or else
+    /// when the first caller's deadline passes. The outbox itself times out the records that are already in it.
     var deadline: MonotonicTime? {
         hasProgress ? .zero : waiting.dropFirst(isEnding ? 1 : 0).compactMap(\.deadline).min()
     }
@@ -70,7 +76,8 @@ struct LargeCommandSender: Sendable {
         hasProgress = true
     }
 
-    /// Rejects the commands whose callers' deadlines have passed, and queues the next records of the first command.
+    /// Rejects the large commands whose callers' deadlines have passed. Then queues the next parts of the oldest
+    /// remaining one in the outbox, or its end record once all parts have been applied.
     mutating func feed(
         _ outbox: inout Outbox, stream: StreamID, _ options: ReplicaOptions, at now: MonotonicTime,
         into output: inout ReplicaOutput
@@ -79,7 +86,8 @@ struct LargeCommandSender: Sendable {
         hasProgress = false
         guard let first = waiting.first, !isEnding else { return }
         let partBytes: Int = min(256 << 10, options.entryBytes, options.commandBytes)
-        // Half of each queue stays free for other commands.
+        // The parts in flight may fill only half of the smallest queue on their way to the state machine, so that other
+        // commands still fit.
         let queueBytes: Int = min(options.forwardBytes, options.unappliedBytes, options.outboxBytes)
         let window: Int = min(max(1, queueBytes / 2 / partBytes), 16)
         while offset < first.totalBytes, inFlight.count < window {
@@ -104,7 +112,8 @@ struct LargeCommandSender: Sendable {
         isEnding = true
     }
 
-    /// Records that this member's records through a sequence number have been applied.
+    /// Notes that this member's command records through `sequence` have been applied. That makes room for more parts of
+    /// the current large command, or completes it if its end record is among them.
     mutating func applied(through sequence: UInt64) {
         guard let first = inFlight.first, first <= sequence else { return }
         inFlight.removeAll { $0 <= sequence }
@@ -112,8 +121,9 @@ struct LargeCommandSender: Sendable {
         if isEnding { removeFirst() }
     }
 
-    /// Fails the first command if the outbox has given up one of its records.
-    /// - Parameter output: Has the outbox's failures of this event-loop iteration. No caller waits for those of parts.
+    /// Fails the large command that is being sent if the outbox has failed one of its parts or its end record.
+    /// - Parameter output: Holds the outbox's failures of this event-loop iteration. No caller waits for the failure of
+    ///   a part, so a failure is added under the command's own sequence number.
     mutating func noteFailures(in output: inout ReplicaOutput) {
         guard let first = waiting.first else { return }
         if let (_, reason) = output.rejected.first(where: { inFlight.contains($0.0.lowerBound) }) {
@@ -128,7 +138,7 @@ struct LargeCommandSender: Sendable {
         removeFirst()
     }
 
-    /// Cancels the command with a sequence number, if it is one of the large commands.
+    /// Cancels the large command with this sequence number; does nothing if no large command has it.
     mutating func withdraw(
         _ sequence: UInt64, from outbox: inout Outbox, into output: inout ReplicaOutput
     ) {
@@ -136,13 +146,15 @@ struct LargeCommandSender: Sendable {
         reject(.cancelled, into: &output) { $0.end.command == sequence }
     }
 
-    /// Fails all commands, because the member is stopping. Call it after the outbox has reported its own failures.
+    /// Fails all unfinished large commands, because the member is stopping. Call it after the outbox has added its own
+    /// failures to `output`, because they decide the outcome of a command whose end record is in the outbox.
     mutating func close(_ rejection: ProposalError.Rejection, into output: inout ReplicaOutput) {
         reject(rejection, into: &output) { _ in true }
         noteFailures(in: &output)
     }
 
-    /// Rejects the commands that match a condition, except one whose end record is in the outbox.
+    /// Rejects the large commands that match a condition. One whose end record is in the outbox is left alone, because
+    /// it may still take effect.
     private mutating func reject(
         _ reason: ProposalError.Rejection, into output: inout ReplicaOutput,
         where condition: (Waiting) -> Bool
@@ -159,7 +171,7 @@ struct LargeCommandSender: Sendable {
         (offset, inFlight, isEnding, hasProgress) = (0, [], false, !waiting.isEmpty)
     }
 
-    /// Begins the record that gets the outbox's next sequence number.
+    /// Returns a writer that holds the header of a new command record, numbered with the outbox's next sequence number.
     private func record(
         _ form: CommandHead.Form, length: Int, _ stream: StreamID, _ outbox: Outbox
     ) -> ByteWriter {

@@ -5,8 +5,9 @@
 /// A member sends one large command at a time, so there is at most one unfinished command for each member. It is
 /// dropped when its member begins another one, when a part is missing, or when no part has arrived for ``lifetime``.
 struct UnfinishedCommands: Sendable {
-    /// The bytes of one command. Copies of the state share them, which is safe because bytes are only ever appended, by
-    /// the thread that applies entries, and each copy knows its own length. An array would be copied at the next part.
+    /// The bytes received so far of one large command. Copies of the replicated state share this buffer, whereas a
+    /// plain array would be copied when the next part is appended. Sharing is safe because only the thread that applies
+    /// entries changes the buffer, it only appends, and each copy of the state knows its own length.
     private final class Buffer: @unchecked Sendable {
         var bytes: [UInt8] = []
 
@@ -26,15 +27,15 @@ struct UnfinishedCommands: Sendable {
         let buffer: Buffer
     }
 
-    /// How long an unfinished command is kept after its latest part, in milliseconds of cluster time.
+    /// How long an incomplete large command is kept after its latest part was applied, in milliseconds of cluster time.
     static let lifetime: Int64 = 10_000
 
-    /// The commands in the order of their first parts.
+    /// The incomplete large commands, in the order in which their first parts were applied.
     private var commands: [Command] = []
 
     var isEmpty: Bool { commands.isEmpty }
 
-    /// When the next command will be dropped unless another of its parts arrives.
+    /// The earliest time at which an incomplete large command is dropped, unless another of its parts arrives first.
     var deadline: ClusterTime? { commands.lazy.map(\.deadline).min() }
 
     mutating func expire(at now: ClusterTime) { commands.removeAll { $0.deadline <= now } }
@@ -59,14 +60,15 @@ struct UnfinishedCommands: Sendable {
         commands[index].deadline = ClusterTime(milliseconds: now.milliseconds + Self.lifetime)
     }
 
-    /// Removes a command, and returns its bytes if all of them have arrived.
+    /// Removes a large command that was being collected, and returns its bytes; nil if any of its parts is missing.
     mutating func take(_ sequence: UInt64, of stream: StreamID) -> [UInt8]? {
         guard let index = position(of: sequence, in: stream) else { return nil }
         let command: Command = commands.remove(at: index)
         return command.byteCount == command.totalBytes ? command.buffer.bytes : nil
     }
 
-    /// Adds the commands' identities and lengths to a hash. Their bytes were covered by the checksums of their entries.
+    /// Adds each incomplete large command's stream, sequence number and received length to a hash. Its bytes are left
+    /// out, because the checksums of their log entries have covered them.
     func add(to hash: inout SessionDigest) {
         for command in commands {
             hash.add(command.stream.rawValue)
@@ -83,18 +85,19 @@ struct UnfinishedCommands: Sendable {
 // A snapshot has the number of commands in 4 bytes. Each command has its stream (8), sequence number (8), deadline (8),
 // total length (4), the number of bytes that have arrived (4), and those bytes.
 extension UnfinishedCommands {
-    /// Writes the unfinished commands of one log index to a snapshot in slices, while later parts are applied.
+    /// Writes the incomplete large commands to a snapshot, as they were at the snapshot's log index. It writes a slice
+    /// at a time, and later parts may be applied in between.
     struct Encoder: Sendable {
         private var rest: ArraySlice<Command>
         private var isCountWritten: Bool = false
-        /// How many bytes of the first remaining command are written; nil before its header.
+        /// How many bytes of the current large command are in the snapshot; nil until its header has been written.
         private var offset: Int?
 
         init(_ unfinished: UnfinishedCommands) { rest = unfinished.commands[...] }
 
         var isFinished: Bool { isCountWritten && rest.isEmpty }
 
-        /// Writes the next `count` bytes of a command, or its last bytes.
+        /// Writes up to `count` more bytes of the current large command to the snapshot, after any header that is due.
         mutating func write(upTo count: Int, to writer: inout ByteWriter) {
             if !exchange(&isCountWritten, with: true) { writer.write(UInt32(rest.count)) }
             guard let command = rest.first else { return }
@@ -147,7 +150,7 @@ extension UnfinishedCommands {
         }
     }
 
-    /// Skips the header of one command in a snapshot, and returns the number of bytes that follow it.
+    /// Skips the header of one incomplete large command in a snapshot, and returns how many of its bytes follow.
     static func skipHeader(in reader: inout ByteReader) throws(DecodingFailure) -> Int {
         _ = try reader.skip(28)
         return Int(try reader.read(UInt32.self))

@@ -48,7 +48,8 @@ public struct LogEntry: Sendable, Equatable {
         case tick = 2
         /// The group's configuration from this entry on (dissertation §4.1).
         case configuration = 3
-        /// The machine and framework versions that are active from the next entry on, in 8 bytes. See ``MachineVersion``.
+        /// The machine and framework versions that are active from the next entry on, in 8 bytes. See
+        /// ``MachineVersion``.
         case versions = 4
     }
 
@@ -56,7 +57,8 @@ public struct LogEntry: Sendable, Equatable {
     public static let headerLength = 48
     /// The maximum size of an encoded entry, in bytes.
     public static let maximumLength = 64 << 20
-    /// The size above which an entry is shared instead of copied, and its checksum reused instead of computed.
+    /// The size above which an entry counts as long. Disk writes and messages share a long entry's bytes instead of
+    /// copying them, and reuse its stored checksum instead of reading them again.
     static let longLength: Int = 16 << 10
 
     static let format: UInt8 = 1
@@ -168,7 +170,7 @@ public struct LogEntry: Sendable, Equatable {
         }
     }
 
-    /// The bytes after the header.
+    /// The entry's bytes after its header: the commands, or whatever else its kind holds.
     var payload: ByteReader { ByteReader(bytes, in: Self.headerLength..<bytes.count) }
 
     /// The change that this entry makes to the group's state as a standby of another cluster; nil if it makes none.

@@ -72,8 +72,8 @@ package struct LogWindow: Sendable {
         index >= first && index <= last ? entries[index - first] : nil
     }
 
-    /// Calls `body` with each command after `index`, except those that this incarnation proposed on `stream`. It stops
-    /// before 256 KiB of entries.
+    /// Calls `body` with each command in the in-memory entries after `index`, except those of `stream`, which this
+    /// member has proposed itself. It stops before the entries that it has visited reach 256 KiB.
     func visitCommands(after index: LogIndex, except stream: StreamID, _ body: (ByteReader) -> Void)
     {
         guard index < last else { return }

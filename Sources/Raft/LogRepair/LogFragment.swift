@@ -2,8 +2,8 @@
 
 /// Consecutive readable entries in a member's log files: its whole log, or a part between two damaged places.
 ///
-/// A truncation in a damaged place may have replaced them. But by the Log Matching Property, the entries before one with the
-/// right index and term are right too.
+/// A truncation in a damaged place may have replaced them. But by the Log Matching Property, the entries before one
+/// with the right index and term are right too.
 package struct LogFragment: Sendable {
     let terms: TermIndex
     let map: LogMap
@@ -61,8 +61,8 @@ package struct LogFragment: Sendable {
 struct LendingLimit: Sendable {
     private(set) var count: Int = 0
 
-    /// Counts the start of a read for a peer's log repair.
-    /// - Returns: False if too many reads are in progress.
+    /// Counts the start of a disk read that fetches entries for a peer that is repairing its log.
+    /// - Returns: False if too many such reads are in progress. The read must then not start.
     mutating func begin() -> Bool {
         guard count < 8 else { return false }
         count += 1

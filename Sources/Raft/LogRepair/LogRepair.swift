@@ -2,8 +2,8 @@
 
 /// Repairs a damaged log by collecting the entries after the member's snapshot, from its own files and from any peer.
 ///
-/// It works backwards from the end of the log, which is certain. Each entry names the index and term of the one before it. So
-/// the result is exactly the log that the member had, and no entry is truncated.
+/// It works backwards from the end of the log, which is certain. Each entry names the index and term of the one before
+/// it. So the result is exactly the log that the member had, and no entry is truncated.
 package struct LogRepair: Sendable {
     enum Piece: Sendable {
         case stored(LogFragment, ClosedRange<LogIndex>)
@@ -14,9 +14,9 @@ package struct LogRepair: Sendable {
     let hardState: HardState
     let commit: LogIndex
     let fragments: [LogFragment]
-    /// The last entry that is still missing.
+    /// The newest entry that the log repair, which works backwards from the end of the log, has not collected yet.
     private(set) var missing: LogEnd
-    /// The entries after ``missing`` that have been collected, newest first.
+    /// The entries that the log repair has collected, which are all those after ``missing``, in pieces, newest first.
     private(set) var pieces: [Piece] = []
     private let isStateLost: Bool
     private var fetchedBytes: Int = 0

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Writes a repaired log as one segment without a predecessor. The rename of that file replaces the damaged log atomically.
+/// Writes a repaired log as one segment without a predecessor. The rename of that file replaces the damaged log
+/// atomically.
 struct LogRewriter {
     private let repair: LogRepair
     private let identity: Identity
@@ -87,7 +88,7 @@ struct LogRewriter {
     }
 
     private func write(_ bytes: [UInt8], at offset: Int, to file: FileHandle) throws(RaftError) {
-        // Leave some space free, because other groups may share the disk.
+        // Do not let the repaired copy of the log fill the disk, because other Raft groups may share that disk.
         if let space = fileSystem.space(),
             space.freeBytes < bytes.count + min(64 << 20, space.capacity / 32)
         {

@@ -53,8 +53,9 @@ package struct Bootstrap: Sendable {
     private var accepted: [MemberID] = []
     /// True while the bootstrap is delayed, so that members of an earlier cluster have time to contact this one.
     private var isListening: Bool
-    /// How many more greetings a member sends before it fails because a peer has another member list or backup. There
-    /// are several, because the connection may not be open yet.
+    /// How many more rounds of greetings a bootstrapping member sends before it fails because a peer has another member
+    /// list or backup. They let the peer detect the mismatch too. One round might be lost, because the connection may
+    /// not be open yet.
     private static let objectionRounds = 10
 
     /// When unanswered messages are next sent again.
@@ -121,7 +122,8 @@ package struct Bootstrap: Sendable {
             phase = .objecting(refusal, rounds: rounds - 1)
             return greetings
         case .founding(let founding, let isStored):
-            // A sole member gets no acceptance that would complete its bootstrap after a restart, so check here too.
+            // If this is the only initial member and it restarted during the bootstrap, no peer's acceptance will
+            // arrive to trigger the completion. So check for completion here too.
             return isStored ? offers(founding) + establishIfAccepted(founding) : []
         case .joining(let founding, let isStored):
             guard isStored, let lowest = members.first?.id else { return [] }
@@ -159,8 +161,8 @@ package struct Bootstrap: Sendable {
         }
     }
 
-    /// True if a peer has the same hash of the initial members and the backup. If not, this member
-    /// fails after some more greetings.
+    /// True if a peer's hash of the initial members and the backup equals this member's. If not, this member fails its
+    /// bootstrap, after sending a few more greetings so that the peer detects the mismatch too.
     private mutating func agrees(_ theirs: UInt64, _ peer: MemberID) -> Bool {
         guard let refusal = mismatch(theirs, peer) else { return true }
         if case .objecting = phase { return false }
@@ -262,7 +264,8 @@ package struct Bootstrap: Sendable {
         of cluster: ClusterID, from peer: MemberID
     ) -> [Action] {
         if case .greeting = phase, isLowest {
-            // Only this member can have offered the cluster id that the peer accepts, so it has lost its data since.
+            // Only this member, which has the lowest id, can have offered the cluster id that the peer accepts. It has
+            // no record of that offer, so it must have lost its data since.
             return receiveEstablished(cluster, from: peer)
         }
         guard case .founding(let founding, true) = phase, founding.identity.cluster == cluster

@@ -10,27 +10,32 @@ struct DamageState: Sendable {
     var inbox: [(peer: MemberID, message: ValueMessage)] = []
     /// The damaged value files that every usable snapshot needs, so that the state cannot be rebuilt without them.
     var neededFiles: [UInt32] = []
-    /// The damaged value file without which the state is being rebuilt, if any.
+    /// The damaged value file, if any, because of which the member is rebuilding its state from an older snapshot and
+    /// the log. The snapshot must not need this file.
     var avoidedFile: UInt32?
-    /// An upper bound on the entries that this member has fully applied before its current state was loaded; nil
-    /// until the log has been read.
+    /// An upper bound on the entries that this member had fully applied before it last loaded its state, at a restart
+    /// or a rebuild; nil until the log has been read. No command after this index was completed before that load.
     var completedIndex: LogIndex?
     var replacement: SnapshotReplacement?
     /// The log entries that were repaired from peers, to be written before the next recovery.
     var repair: LogRepair?
-    /// The last scrub pass that has checked the files which a restart needs, and the number of such checks in progress.
+    /// The number of the last scrub pass that has started a ``FileCheck`` (which verifies that the files needed for a
+    /// restart exist), and how many such checks are in progress.
     var fileChecks: (pass: Int, pending: Int) = (0, 0)
-    /// The number of missing or damaged files that a restart needs and that the last ``FileCheck`` could not rewrite.
+    /// The number of files needed for a restart that the last ``FileCheck`` found missing or damaged, and could not
+    /// write again.
     var unwrittenFiles: Int = 0
-    /// The read of a backup that waits for the repair of a value, and when to try it again.
+    /// A read of a snapshot for a backup that was postponed because a damaged value in it is being repaired, and when
+    /// to try the read again.
     var postponed: (job: LogReader.SnapshotJob, until: MonotonicTime)?
 
     static var maximumInbox: Int { 1024 }
 
-    /// Resets the fields that refer to the previous state, after a recovery.
+    /// Resets what this record knew about the discarded state machine, after the member has loaded its state from disk.
     mutating func begin(logEnd: LogIndex) {
         (values, inbox, neededFiles) = ((0, 0), [], [])
-        // A scrub in progress has to check the files for a restart again, because the log may have been replaced.
+        // Make a scrub in progress check again that the files needed for a restart exist, because the recovery may have
+        // replaced the log.
         fileChecks = (0, 0)
         completedIndex = completedIndex ?? logEnd
     }
@@ -42,18 +47,19 @@ struct SnapshotReplacement: Sendable {
         /// The snapshot that replaces the damaged files has not been requested yet.
         case waiting
         case writing
-        /// The older snapshot is being deleted.
+        /// The new snapshot is on disk, and the older one is being deleted to get rid of the damaged files.
         case deleting
     }
 
     var stage: Stage = .waiting
-    /// The number of damaged values and files that the new snapshot makes unnecessary.
+    /// The number of damaged values and files that count as repaired once a new snapshot has replaced them.
     var findingCount: Int = 0
-    /// The new snapshot has to cover this entry, so that the damaged part of the log can be deleted.
+    /// The snapshot that replaces the damaged files has to cover this entry, so that the damaged part of the log can be
+    /// deleted.
     var index: LogIndex = .zero
-    /// Whether the older snapshot must be deleted.
+    /// Whether the damage is gone only once the previous snapshot has been deleted too, after the new one is written.
     var deletesOlder: Bool = false
-    /// When to request the replacement snapshot again, unless a snapshot is in progress.
+    /// When to request the snapshot that replaces the damaged files again, unless a snapshot is in progress then.
     var retryAt: MonotonicTime = .zero
     /// True if an attempt to replace the damaged files has failed, for example on a full disk.
     var hasFailed: Bool = false

@@ -33,8 +33,9 @@ public struct DisasterRecovery<Machine: StateMachine & ~Copyable>: ~Copyable {
     public var members: [Peer] { origin.members }
     /// The entries that damage has made unreadable, or `nil` if there are none.
     public let loss: Loss?
-    /// What the state machine has removed because its values are damaged. The entries after the
-    /// snapshot were applied without it. See ``TieredStateMachine/removeUnreadableValues()``.
+    /// Descriptions of the items that the state machine has removed because their values on disk are damaged. They were
+    /// removed from the snapshot's state before the later log entries were applied. See
+    /// ``TieredStateMachine/removeUnreadableValues()``.
     public let lostValues: [String]
     /// The commands that were not executed because the member kept crashing at them, although its group
     /// had not decided to skip them. To try them again, delete the file `crashes` in the directory first.
@@ -84,7 +85,8 @@ public struct DisasterRecovery<Machine: StateMachine & ~Copyable>: ~Copyable {
         let origin: Origin
         let loss: Loss?
         let lostValues: [String]
-        /// Whether a value could not be read, now or by the member. The state machine may have rebuilt it.
+        /// Whether a read of a value file has failed. That need not mean a loss: the state machine may have rebuilt the
+        /// value from others.
         let hasDamagedValues: Bool
         let skippedCommands: [CommandPosition]
     }
@@ -101,8 +103,9 @@ public struct DisasterRecovery<Machine: StateMachine & ~Copyable>: ~Copyable {
             guard error.code == .logDamaged, Machine._tiering != nil else { throw error }
             options.toleratesDamage = true
             let salvaged: Replay = try replay(source, environment, options)
-            // If no value is damaged, the first replay failed because the snapshot was put aside for differing from the
-            // state of other members. So report that error.
+            // Only the second replay uses a snapshot that the member has set aside. If none of its values is damaged,
+            // it was set aside because it differed from the state of other members. It cannot be trusted then, so throw
+            // the first replay's error.
             guard salvaged.hasDamagedValues else { throw error }
             return salvaged
         }

@@ -24,7 +24,7 @@ struct DiskRoom: Sendable {
     private struct Lack: Sendable {
         let need: Need
         var attempt: Attempt
-        /// True if there is nothing left that could be deleted right away to free space.
+        /// True if the disk counts as full, because nothing is left that could be deleted right away to free space.
         let isCertain: Bool
     }
 
@@ -45,11 +45,12 @@ struct DiskRoom: Sendable {
         lacks.compactMap { if case .due(let time) = $0.attempt { time } else { nil } }.min()
     }
 
-    /// Records that a write has failed for lack of space.
+    /// Records that a write has failed for lack of disk space, and schedules its retry.
     /// - Parameters:
-    ///   - isMakingRoom: Whether this member is freeing space. If so, a call of ``madeRoom(at:)`` follows.
-    ///   - mayPass: Whether other nodes on the disk are about to free space. The retry then waits for the usual
-    ///     delay.
+    ///   - isMakingRoom: Whether this member is freeing space. If so, the retry waits for a call of ``madeRoom(at:)``,
+    ///     unless `mayPass` is true.
+    ///   - mayPass: Whether the shortage may end by itself, because other nodes on the disk are about to free space.
+    ///     The retry then follows after the fixed delay.
     mutating func lacks(
         _ need: Need, isMakingRoom: Bool, mayPass: Bool = false, at now: MonotonicTime
     ) {
@@ -76,7 +77,8 @@ struct DiskRoom: Sendable {
     @inline(__always)
     var lacksNothing: Bool { lacks.isEmpty }
 
-    /// Returns the kinds of write that lacked disk space and are due for a retry, and marks those retries as in progress.
+    /// Returns the kinds of write that lacked disk space and are due for a retry, and marks those retries as in
+    /// progress.
     mutating func takeDue(at now: MonotonicTime) -> [Need] {
         var due: [Need] = []
         for place in lacks.indices {

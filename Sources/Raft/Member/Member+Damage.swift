@@ -49,7 +49,8 @@ extension Member {
             damage.postponed = nil
             actions.append(.read(.snapshot(job)))
         }
-        // Pause the scrub while many damaged values wait for repair, because each takes memory.
+        // Pause the scrub while many damaged values wait for repair, because each one that it finds takes memory. Also
+        // pause it while a check of the files needed for a restart is in progress.
         let isHeld: Bool =
             damage.values.repairing > DamagedValues.capacity / 2 || damage.fileChecks.pending > 0
         let isReplacing: Bool = damage.replacement?.hasFailed == false
@@ -142,8 +143,10 @@ extension Member {
         actions.append(.read(.snapshot(.keepOnly(snapshot))))
     }
 
-    /// Ends the replacement of damaged files if the older snapshot was deleted. That snapshot stays while a value of
-    /// the new one needs a repair, and the replacement is then tried again.
+    /// Handles the result of deleting the older snapshot, the last step of replacing damaged files with a new snapshot.
+    ///
+    /// The older snapshot is not deleted while a value that the new one refers to needs a repair. The replacement is
+    /// then tried again later.
     mutating func noteForReplacement(hasDeletedOlder: Bool, at now: MonotonicTime) {
         guard damage.replacement?.stage == .deleting else { return }
         guard !hasDeletedOlder else { return endReplacement() }
@@ -172,8 +175,8 @@ extension Member {
         }
         guard index != nil else { return damage.neededFiles.append(file) }
         guard case .serving = phase else { return }
-        // Queued reader jobs may still delete the snapshot that was found. So search again behind them, and use only
-        // that second result.
+        // Jobs that are already queued on the reader thread may still delete the snapshot that was found. So queue a
+        // second search behind them, and rebuild only from its result.
         damage.avoidedFile = file
         findSnapshot(without: file)
         take(
@@ -182,8 +185,9 @@ extension Member {
                 "no other member has sent a damaged value, so the state is rebuilt from the log"))
     }
 
-    /// Logs the decision to skip a command that needs a value which the only member has lost.
-    /// - Returns: False if the command may have been completed before.
+    /// Appends a decision to skip a command that needs a value lost to disk damage. It does so only if this member has
+    /// the group's only copy of the state, so that no peer can supply the value or have executed the command.
+    /// - Returns: False if the command is not skipped, as when this member may have completed it before.
     mutating func decideToSkip(_ command: CommandPosition, at now: Moment) -> Bool {
         guard let completed = damage.completedIndex, command.index > completed else { return false }
         return replica?.appendSkipAlone(command, at: now) ?? false

@@ -41,7 +41,8 @@ extension Member {
             return damage.postponed = (job, now.monotonic + .milliseconds(20))
         }
         if case .mending = phase { return takeWhileMending(done, at: now) }
-        // The remaining completions are for the replica, so they are dropped while the member recovers or closes.
+        // The remaining kinds of completion concern the replica. Drop them while the member recovers or closes, because
+        // it has no running replica then.
         guard takesPart else { return }
         switch done {
         case .read(let read, let entries): replica?.logReadDone(read, entries, at: now)
@@ -58,7 +59,8 @@ extension Member {
             actions.append(.tell(.diskTrouble("\(error)")))
             actions.append(.write(.spare(.failed)))
         case .removedSegments: retention.requestReview(at: now.monotonic)
-        // `snapshotLent` is for a client, not for the member. The other cases were handled above.
+        // `snapshotLent` is a part of a backup, which goes to the caller that asked for it and does not concern the
+        // member. The other cases were handled above.
         case .snapshotLent, .cameToRest, .foundSnapshot, .postponed, .retentionReviewed: break
         case .entriesLent(let message, let peer):
             replica?.snapshots.lending.end()
@@ -154,8 +156,8 @@ extension Member {
     }
 
     mutating func recover(_ founding: Founding) {
-        // Peers accept a member that has no cluster id yet. So connections that they accepted during the bootstrap do
-        // not show that they belong to this cluster.
+        // Forget which peers have accepted this member's connections during the bootstrap. Peers accept a member that
+        // has no cluster id yet, so those connections do not show that the peers belong to this cluster.
         if case .founding = phase { foreignMembers = ForeignMembers() }
         phase = .recovering(founding)
         actions.append(.write(.recover(request(founding))))
@@ -263,8 +265,9 @@ extension Member {
     private mutating func take(_ refusal: TransportRefusal, of peer: MemberID?, at now: Moment) {
         let advice: String = refusal.isMisplaced ? ". " + CopyGuard.advice(for: location) : ""
         actions.append(.tell(.refused(peer, refusal.text + advice)))
-        // Learn of an address change from the peer's refusal. The entry that changes this member's address does not
-        // arrive if its connections were closed first.
+        // A peer that refuses a connection may report a different address that its log has for this member. This member
+        // may learn of the change in no other way: the log entry with the new address does not reach it if its
+        // connections were closed first.
         if let address = refusal.loggedAddress {
             stopIfMoved(to: address, isCertain: refusal.isLasting)
         }
@@ -304,8 +307,8 @@ extension Member {
     ///
     /// The check needs the current voters, so it does nothing until the log has been recovered.
     private mutating func judgeForeignMembers() {
-        // Skip the check in a cluster that was restored from a backup. It may share ids and addresses
-        // with its predecessor.
+        // Skip the check for a wrong data directory in a cluster that was restored from a backup. Its members may have
+        // the same ids and addresses as those of the old cluster, so contact with that cluster proves nothing.
         guard !isReady, founding?.origin.last == .zero, let cluster = replica?.cluster,
             let voters = replica?.core.configuration.voters
         else { return }

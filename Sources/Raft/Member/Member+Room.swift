@@ -18,7 +18,8 @@ extension Member {
     }
 
     private mutating func note(lackOf need: DiskRoom.Need, isMakingRoom: Bool, at now: Moment) {
-        // The shortage may pass by itself: the nodes on this disk delete their retained logs before the next attempt.
+        // Do not declare the disk full at the first failure if any node on it retains old log segments. The nodes
+        // delete those before the write is retried, which may end the shortage.
         let mayPass: Bool = !room.isLacking(need) && configuration.logRetentionBudget.usedBytes > 0
         changeRoom {
             $0.lacks(need, isMakingRoom: isMakingRoom, mayPass: mayPass, at: now.monotonic)
@@ -58,8 +59,8 @@ extension Member {
         actions.append(.tell(room.isFull ? .diskFull : .diskHasRoom))
     }
 
-    /// Requests the preallocation of part of a spare segment. It must leave the space that the nodes on this disk
-    /// reserve.
+    /// Requests the preallocation of a byte range of the next log segment. The segment must not use the free space that
+    /// the nodes on this disk reserve for their snapshots and logs.
     mutating func prepareSegment(_ part: Range<Int>, isForBulk: Bool = false) {
         shareReserve()
         replica?.prepareSegment(part, isForBulk: isForBulk)
@@ -69,14 +70,14 @@ extension Member {
     mutating func shareReserve() {
         let stateBytes: Int = replica?.snapshots.local.nextSizeBound ?? 0
         replica?.disks.logBudget.fit(toStateBytes: stateBytes)
-        // Reserve no more for the log than the size of the state. Hundreds of small groups must not claim a whole disk
-        // for logs that they do not write.
+        // Reserve no more disk space for the log's growth than the size of the state. Otherwise hundreds of small
+        // groups on one disk would claim all of it for logs that they do not write.
         let logBytes: Int = min(stateBytes, replica?.disks.logBudget.reserve ?? 0)
         let others: Int = diskShare.claim(stateBytes + logBytes)
         replica?.snapshots.sharedReserve = others
     }
 
-    /// With less free space than this beside the reserve for a snapshot, the disk is about to be full.
+    /// The disk counts as nearly full if its free space, less the space reserved for a snapshot, is below this size.
     var scarceBytes: Int { 8 * logOptions.segmentBytes }
 
     /// Reports a warning when free space becomes low, before the disk is full.
@@ -92,13 +93,14 @@ extension Member {
         let due = room.takeDue(at: now.monotonic)
         for need in due {
             switch need {
-            // Writes of value files are retried by their own code.
+            // Nothing to do here: the code that writes value files retries its failed writes itself.
             case .values: break
-            // The space for snapshots and compaction counts as lacking until a measurement shows otherwise.
+            // There is no write to retry for the space that snapshots and compaction need. Try to free space again, and
+            // count it as lacking until a measurement of the disk shows otherwise.
             case .reserve: lacksReserve(at: now)
             case .log: actions.append(.write(.tryAgain))
-            // Only a serving member needs a spare segment, because recovery discards it. Request the whole segment,
-            // because only that proves that there is enough space.
+            // Only a serving member needs a preallocated next log segment, because recovery discards it. Preallocate
+            // the whole segment, because success with a part would not prove that there is enough space.
             case .spare: if takesPart { prepareSegment(0..<logOptions.segmentBytes) }
             }
         }

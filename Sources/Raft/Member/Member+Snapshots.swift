@@ -2,7 +2,7 @@
 
 // Taking and installing snapshots, and rebuilding the state after damage or divergence.
 extension Member {
-    /// Returns the next work for taking this member's own snapshot, if there is any.
+    /// Returns the work that is due now on this member's own snapshot, such as beginning it or writing its next part.
     package mutating func snapshotNeed() -> SnapshotNeed {
         guard takesPart else { return .nothing }
         return replica?.glanceAtSnapshot() ?? .nothing

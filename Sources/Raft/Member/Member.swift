@@ -52,12 +52,14 @@ package struct Member: Sendable {
         case read(LogReader.Job)
         /// Start the reader thread, which reads old entries, and writes and receives snapshots.
         case openReader(Identity)
-        /// Install the state machine: the restored one if there is one, and otherwise a new one that starts at the
-        /// given snapshot metadata.
+        /// Set up the state machine: use the one restored from a snapshot if there is one. Otherwise create a new one,
+        /// which starts at the log position and cluster time in the given snapshot metadata.
         case begin(Origin, (any RestoredState)?)
-        /// Free the state machine, so that it is not in memory beside the one that ``begin(_:_:)`` will bring.
+        /// Free the current state machine before a recovery, so that it is not in memory together with the new one that
+        /// ``begin(_:_:)`` sets up afterwards.
         case discardState
-        /// A snapshot of the state machine is now on disk, and the state machine may read its data from there.
+        /// Tell a disk-backed state machine that its snapshot is now on disk, so that it can read its data from there
+        /// instead of keeping it in memory.
         case rest(on: StoredState)
         case tell(NodeEvent)
         case report(GroupHealth)
@@ -75,7 +77,8 @@ package struct Member: Sendable {
     }
 
     package let configuration: NodeConfiguration
-    /// Returns the highest machine version that this member may activate as a leader, if programs outside the group read its outputs.
+    /// An optional callback that returns the highest machine version that this member may activate as a leader. An
+    /// application sets it if programs outside the group read the group's outputs, and may not support a newer version.
     package var versionLimit: (@Sendable () -> MachineVersion)? {
         didSet { replica?.versions.limit = versionLimit }
     }
@@ -247,8 +250,8 @@ extension Member {
     /// Takes the replica's pending output; nil if there is no replica.
     package mutating func takeOutput(at now: Moment) -> ReplicaOutput? {
         guard var output = replica?.takeOutput() else { return nil }
-        // Drop the reader jobs in the last output of a closed replica. Its reads are no longer needed, and preparing a
-        // spare segment would interfere with the recovery.
+        // Drop the reader thread's jobs from the last output of a replica that has been closed. Their reads are no
+        // longer needed, and preallocating the next log segment would interfere with a recovery of the log.
         if !takesPart { output.readerJobs.removeAll() }
         if let last = output.logJobs.last {
             unmarkedSince = nil
@@ -309,7 +312,8 @@ extension Member {
 
 // Requests from callers.
 extension Member {
-    /// Proposes a batch of commands, or rejects it unless the member is serving. See ``Replica/propose(_:deadline:at:)``.
+    /// Proposes a batch of commands, or rejects it unless the member is serving. See
+    /// ``Replica/propose(_:deadline:at:)``.
     package mutating func propose(
         _ batch: consuming ProposalBatch, deadline: MonotonicTime?, at now: Moment
     ) -> Result<Range<UInt64>, RejectedProposal> {
