@@ -2,17 +2,17 @@
 
 /// Where a node runs its state machine, and when it interrupts it. See <doc:LifeCycle>.
 public enum ApplyScheduling: Sendable {
-    /// On the event loop, in slices of a few milliseconds.
+    /// Commands run on the event loop, in slices of a few milliseconds.
     ///
-    /// During a slow command, another thread repeats the last heartbeats.
+    /// While a slow command blocks the event loop, another thread resends the member's last heartbeats.
     case timed
-    /// On a thread of its own, together with reads and watchers.
+    /// Commands run on a dedicated thread, and so do reads and watchers.
     ///
     /// Use it if commands or reads wait for a disk or a lock.
     case blocking
-    /// On the event loop, without checking the clock.
+    /// Commands run on the event loop, in slices that are limited by a number of steps instead of by time.
     ///
-    /// Every long command must pause after ``ApplyContext/steps``.
+    /// Every long command must pause after ``ApplyContext/steps`` steps.
     case stepped
 }
 

@@ -28,7 +28,8 @@ package struct ClusterClock: Sendable {
     /// further ahead.
     private struct Hearing: Sendable {
         var best: SteeredClock
-        /// The leader's highest clock reading in the previous window, which ended at ``begun``.
+        /// The highest cluster time received from the leader in the previous interval of about
+        /// ``ClusterClock/hearingWindow``, which ended at ``begun``.
         var earlier: SteeredClock?
         var begun: MonotonicTime
 
@@ -101,7 +102,8 @@ package struct ClusterClock: Sendable {
             others.append(other)
             return true
         }
-        // A delayed frame without a cluster time must not erase the sender's estimate that a vote has just brought.
+        // A vote may just have brought the sender's estimate of cluster time. A delayed frame that carries no estimate
+        // must not erase it.
         let known: Other = others[index]
         if other.estimate != nil || known.estimate == nil || now - known.heard > recent {
             others[index] = other
@@ -140,7 +142,8 @@ package struct ClusterClock: Sendable {
 extension ClusterClock {
     /// The source of the time at which a leader's clock started.
     package enum Beginning: Sendable, Hashable {
-        /// The new leader's own estimate of cluster time, or its log, because no other member had a later time.
+        /// The clock started from the new leader's own estimate of cluster time, or from its last log entry's time,
+        /// because no other member had a later time.
         case own
         /// Another member's estimate of cluster time, which was later than the new leader's.
         case others
@@ -193,7 +196,8 @@ extension ClusterClock {
         min(time, startLimit?.time(at: now) ?? time)
     }
 
-    /// Returns the cluster time that this leader would have now if it had started under the present ``startLimit``.
+    /// Returns the cluster time that this leader would have now if the present ``startLimit`` had applied when it set
+    /// its clock from the wall clocks. The service may set that limit only after the election.
     ///
     /// Returns nil on later calls, and if the clock did not start from the wall clocks.
     mutating func takeRevisedStart(at now: MonotonicTime) -> ClusterTime? {

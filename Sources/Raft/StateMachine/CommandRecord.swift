@@ -22,7 +22,7 @@ public struct CommandHead: Sendable {
         case ofToken = 3
         /// A piece of a command that is too large for one entry (``CommandPart``).
         case part = 4
-        /// The record at which such a command takes effect (``CommandEnd``).
+        /// The record at which a command that was logged in several parts takes effect (``CommandEnd``).
         case end = 5
 
         /// Whether the payload ends with a whole command for the state machine.
@@ -66,7 +66,8 @@ public struct CommandHead: Sendable {
         writer.write(header(length: length, form))
     }
 
-    /// Creates the header of the large command that an end record completes. Its payload is still empty.
+    /// Creates the header of a command that was logged in several parts, from the record that completes it. The
+    /// header's payload range is still empty.
     init(_ end: CommandEnd, of stream: StreamID, awaiting awaited: StreamID?) {
         (self.stream, sequence, payload, form) = (stream, end.command, 0..<0, end.form)
         keepsOutput = form != .plain
@@ -176,7 +177,7 @@ public struct CommandRecord: Sendable {
             case .operation:
                 _ = try SessionOperation(from: &bytes)
                 return bytes.remaining == 0
-            // The member that proposed the large command has checked it as a whole.
+            // A part of a large command cannot be decoded alone. The proposing member has checked the whole command.
             case .part: return part != nil
             case .end: return end != nil
             }

@@ -9,7 +9,7 @@ struct RecordedEntry: Sendable {
         let offset: UInt32
         /// The command's range in `entryBytes`.
         let command: Range<Int>
-        /// The command itself, if it arrived in parts and so is not in `entryBytes`.
+        /// The command's bytes, if it was split over several log entries and so is not in `entryBytes`.
         let large: ByteReader?
         /// The output's range in `outputBytes`.
         let output: Range<Int>

@@ -4,9 +4,10 @@
 /// snapshot.
 package struct ReplicatedMetadata: Sendable {
     package var sessions: SessionTable
-    /// The crashing commands that were skipped, but whose logged decisions to skip them have not been applied yet.
+    /// The commands that were not executed because they crash members, and whose skip decisions have not been applied
+    /// yet. A skip decision is a later log entry, which a member finds by looking ahead.
     ///
-    /// If such a command is missing from this list, the state has executed it.
+    /// If an applied command has such a pending decision but is missing from this list, the state has executed it.
     package var skipped: [CommandPosition] = []
     var standby: StandbyState = StandbyState()
 
@@ -15,7 +16,8 @@ package struct ReplicatedMetadata: Sendable {
         if !sessions.unfinished.isEmpty { sessions.unfinished.write(to: &writer) }
     }
 
-    /// Writes everything before the unfinished large commands, which a snapshot writes in slices.
+    /// Writes all of the metadata except its last section, the large commands whose parts have not all been applied. A
+    /// snapshot writes that section in slices.
     func writeStart(to writer: inout ByteWriter) {
         let header: SessionHeader = SessionHeader(
             skipped: skipped, nextSession: sessions.nextSession, graceEnd: sessions.graceEnd,
@@ -40,16 +42,17 @@ extension ReplicatedMetadata {
 /// The part of an ``Applier`` that is not generic. It is a class, so that an ``ApplyBatch`` can change it in place.
 final class ApplierState {
     var table: SessionTable
-    /// The crashing commands that were skipped, but whose logged decisions to skip them have not been applied yet.
+    /// The commands that were not executed because they crash members. Each is listed until the later log entry with
+    /// the decision to skip it has been applied.
     var skipped: [CommandPosition]
     var standby: StandbyState
-    /// The complete copy of the source cluster's snapshot that must replace a standby's state. The
-    /// `install` step sets it.
+    /// The fully received snapshot of the source cluster, which must replace this standby's state. It is set when the
+    /// standby's `install` step is applied.
     var completedCopy: CompletedCopy?
-    /// Returns whether the current slice of applying has time for another command; nil if only a
-    /// step budget limits a slice.
+    /// Returns whether this event-loop iteration has time left to apply another command. The closure is nil if applying
+    /// is limited only by a number of steps.
     var hasTime: (() -> Bool)?
-    /// The payloads of the large commands that the entry in progress has completed.
+    /// The reassembled payloads of the large commands whose end records are in the entry that is being applied.
     var largeCommands: [[UInt8]] = []
 
     init(_ metadata: ReplicatedMetadata) {
@@ -63,9 +66,9 @@ final class ApplierState {
         return min(timer ?? own, own)
     }
 
-    /// Returns a hash of the session table and the standby's step count.
+    /// Returns a hash of the session table and of the number of standby steps that have been applied.
     ///
-    /// It is not inlined, because generic code would copy the table.
+    /// It is not inlined, because the generic code that calls it would then copy the table.
     @inline(never)
     func hash(withReplies: Bool) -> UInt64 {
         var hash: SessionDigest = table.digest(withReplies: withReplies)

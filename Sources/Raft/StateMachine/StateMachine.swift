@@ -221,7 +221,8 @@ public protocol StateMachine: ~Copyable, SendableMetatype {
     /// snapshots indefinitely.
     var canBeginCapture: Bool { get }
 
-    /// Whether the incremental snapshot retains so much old data that it is about to be abandoned as overrun.
+    /// Whether the incremental snapshot in progress retains so much old data that it will soon have to be abandoned
+    /// (``CaptureProgress/overrun``).
     ///
     /// If so, the member spends more time on the capture. The default is `false`. This property is
     /// read in every event-loop iteration during a capture, so it must be O(1).

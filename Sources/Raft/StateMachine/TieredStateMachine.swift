@@ -51,11 +51,12 @@ public protocol TieredStateMachine: StateMachine, ~Copyable {
     /// - Returns: A description of each removed item, for an operator.
     mutating func removeUnreadableValues() -> [String]
 
-    /// The first machine version that is supported only by programs that implement ``copies(of:)``.
+    /// The machine version from which members may ask each other for a copy of a damaged value. Every program that
+    /// supports this version must implement ``copies(of:)``.
     ///
-    /// The default is `nil`: a member that cannot read a value then replaces its whole state.
-    /// Otherwise it repairs the value, and loads wait for that. It asks other members only while
-    /// this version or a later one is active.
+    /// The default is `nil`: a member that cannot read a value then replaces its whole state. Otherwise the member
+    /// repairs just that value, and loads of the value wait for the repair. It asks other members only while this
+    /// version or a later one is active.
     static var valueRepairVersion: MachineVersion? { get }
 
     /// Passes the addresses of the state's values on disk to a search for damaged values, until the search is complete.
@@ -70,16 +71,19 @@ public protocol TieredStateMachine: StateMachine, ~Copyable {
 
     /// Returns the places where this state may have a copy of a value that another member cannot read from its disk.
     ///
-    /// That member's state can be older or newer. This method must not read from the disk. It is
-    /// also called on a member without a budget, and while a command is paused.
-    /// - Parameter locator: The other member's ``ValueDescription/locator``. Check its bounds.
+    /// That member's state can be older or newer than this one. This method must not read from the disk. It is also
+    /// called on a member without a memory budget, and while a command is paused.
+    /// - Parameter locator: Identifies the value, for example by its key. It is the other member's
+    ///   ``ValueDescription/locator``, so check its bounds.
     func copies(of locator: [UInt8]) -> [ValueCopy]
 
-    /// Makes the paused command end as ``StateMachine/skip(_:_:)`` would have, at the next
-    /// ``StateMachine/proceed(_:)``.
+    /// Makes the paused command fail at the next ``StateMachine/proceed(_:)``, with the result that
+    /// ``StateMachine/skip(_:_:)`` would have had.
     ///
-    /// The only member of a group calls this method if the command waits for a lost value.
-    /// - Returns: `false` if the command has already changed the state. The member then rebuilds it.
+    /// This method is called only in a single-member group, if the command waits for a value that is lost from the
+    /// disk.
+    /// - Returns: `false` if the command has already changed the state. The member then rebuilds the state without the
+    ///   command.
     mutating func abandonCommand() -> Bool
 }
 

@@ -8,7 +8,7 @@
 /// ```
 /// The value describes the file and does not hold its data. See <doc:BackupAndRecovery>.
 public struct Backup: Hashable, Sendable, CustomStringConvertible {
-    // A backup file has the format of a snapshot file. A new data directory holds it under the name `path`.
+    // A backup file has the format of a snapshot file. In a new data directory, it is stored at `Backup.path`.
 
     /// The cluster from which the backup was taken.
     public let cluster: ClusterID

@@ -21,6 +21,6 @@ protocol BulkFileSystem: FileSystem {
 protocol UncachedWriter: Sendable {
     /// Appends bytes to the file. The last of them may stay in memory until ``finish()``.
     func append(_ bytes: [UInt8]) throws(FileError)
-    /// Writes the remaining bytes. The file then takes ordinary writes again.
+    /// Writes the bytes that are still buffered. Afterwards the file can be written through the page cache again.
     func finish() throws(FileError)
 }

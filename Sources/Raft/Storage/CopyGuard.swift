@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Keeps a member from starting on a copy of its data directory, which lacks its later votes and acknowledged writes.
+/// Keeps a member from starting on an old copy of its data directory, which lacks its later votes and acknowledged
+/// writes.
 ///
-/// A member announces its ``StartID``, and its peers remember the last one for as long as they run. The guard relies on
-/// the peers that answer at once: a start cannot wait for the others, because they may be waiting for it.
+/// A member announces its ``StartID``, and its peers remember the last one for as long as they run. The guard consults
+/// only the peers that answer at once. A starting member cannot wait for the other peers, because they may be starting
+/// too, and waiting for it.
 package struct CopyGuard: Sendable {
     /// Asks the member at an address what it knows about a starting member. See ``Transport/inquire(at:about:)``.
     package typealias Inquire = @Sendable (_ address: String, _ about: MemberID) -> InquiryAnswer?
@@ -41,8 +43,8 @@ package struct CopyGuard: Sendable {
                     + names.joined(separator: " and "))
         }
         guard let founding, founding.isEstablished else {
-            // Record even the first start, so that a copy from the first run is detected if it is written over a later
-            // directory.
+            // Record even the first start. If a copy of the directory from this run is later written over the
+            // directory, the two start files then reveal that.
             if record.latest == nil { _ = record.advance(tag: tag) }
             return nil
         }

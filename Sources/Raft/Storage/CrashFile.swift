@@ -44,7 +44,7 @@ package enum CrashFile {
         return try? decode(bytes)
     }
 
-    /// Records the start of a run in a locked directory.
+    /// Records in the crash file that the member has started. The data directory must be locked.
     /// - Returns: The crash history that the run begins with, and the open crash file, or nil if it cannot be written.
     package static func beginRun(
         in fileSystem: any FileSystem, isNewMember: Bool, program: UInt64
@@ -66,7 +66,8 @@ package enum CrashFile {
                 fileSystem.close(file)
             }
         }
-        // Remove the stale crash file, or the next start would mistake the end of the previous run for this one's.
+        // The crash file could not be updated. Remove it, or the next start would read how the previous run ended and
+        // attribute that to this run.
         try? fileSystem.remove(path)
         history.recordUnknownRuns()
         return (history, nil)

@@ -50,7 +50,8 @@ package struct KnownMembers: Sendable {
         }
     }
 
-    /// Stores a configuration, unless it is already stored, or is the initial one of several members.
+    /// Writes a configuration to the `members` file, unless the file already has it. The group's initial configuration
+    /// is written only if it has a single member.
     func record(_ step: ConfigurationHistory.Step) {
         guard step.index > .zero || step.configuration.members.count == 1, (try? load()) != step
         else { return }

@@ -10,7 +10,9 @@ package struct LogReader: Sendable {
     /// A request to the reader thread.
     package enum Job: Sendable {
         case read(ReplicaLogRead)
-        /// Prepare this range of the spare (the next log segment), if a whole spare leaves `reserve` bytes free.
+        /// Prepare this byte range of the spare file that becomes the next log segment, provided that the complete file
+        /// leaves `reserve` bytes of disk space free. With `isForBulk`, reserve the space instead of writing zeros
+        /// where possible.
         case prepareSegment(Range<Int>, reserve: Int, isForBulk: Bool)
         /// Delete the segments before this one, whose entries are no longer needed.
         case removeSegments(before: UInt64)
@@ -56,7 +58,8 @@ package struct LogReader: Sendable {
 
     /// The steps of writing a snapshot, which run in order.
     package enum SnapshotStep: Sendable {
-        /// Begin a snapshot, and abandon any unfinished one.
+        /// Begin a snapshot, and abandon any unfinished one. `preamble` is set if the state machine will read its state
+        /// from the file, and is the size of the replicated metadata that precedes that state.
         case begin(Origin, preamble: Int?)
         case beginManifest(Origin)
         /// Append the next part. The closure encodes it on the reader thread.
@@ -102,7 +105,8 @@ package struct LogReader: Sendable {
         case keptOnly(Snapshot, RaftError?)
         /// The older snapshots were not deleted, because a value that this snapshot refers to needs a repair.
         case keptOlder(than: Snapshot)
-        /// The newest snapshot that does not need a damaged value file: zero for the start of the log, nil if none.
+        /// The index of the newest snapshot that does not need the damaged value file numbered `without`. It is zero if
+        /// the state can be rebuilt only from the start of the log, and nil if neither way is usable.
         case foundSnapshot(LogIndex?, without: UInt32)
         /// The snapshot job needs a damaged value that is being repaired. Submit the job again soon.
         case postponed(SnapshotJob)
@@ -208,7 +212,8 @@ package struct LogReader: Sendable {
             }
         case .read(let snapshot, let offset, let count, let member):
             let bytes: [UInt8]? = try? snapshots.read(snapshot, from: offset, count: count)
-            // Report nothing while a value is being repaired. The snapshot's sender retransmits the part later.
+            // Report nothing while a value that the snapshot refers to is being repaired. This member's snapshot
+            // transfer retransmits the part later, which reads it again.
             if bytes == nil, snapshots.awaitsRepair { return nil }
             return .snapshotRead(snapshot, from: offset, bytes ?? [], for: member)
         case .difference(let job): return job.run(on: &snapshots)

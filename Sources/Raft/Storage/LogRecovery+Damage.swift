@@ -24,7 +24,8 @@ extension LogRecovery {
 
     /// Throws the last damage that the scan found if needed entries are missing and no other member can supply them.
     func requireOthers() throws(RaftError) {
-        // Use the last damage: an earlier one may be harmless, such as a gap among segments that were being deleted.
+        // Throw the last damage found: earlier damage may be harmless, such as a gap among segments that were being
+        // deleted.
         guard replay.terms.base.index > origin.last.index, let last = damage?.last else { return }
         let known = KnownMembers(of: identity, in: fileSystem)
         if known.newest(since: replay.configurations.newest).count == 1 { throw last }

@@ -20,7 +20,8 @@ extension LogRecovery {
         }
     }
 
-    /// Creates a new segment that begins with a copy of the batches after the sync watermark.
+    /// Creates a new segment that begins with a copy of the recovered batches that are not known to be durable, which
+    /// are those after the sync watermark.
     mutating func seal(
         _ end: End, as number: UInt64, salt: UInt64
     ) throws(RaftError) -> Sealed {
@@ -42,7 +43,8 @@ extension LogRecovery {
         return Sealed(segment: segment, fileSystem: fileSystem)
     }
 
-    /// Encodes the batches after the sync watermark for the new segment.
+    /// Re-encodes the batches that are not known to be durable (those after the sync watermark) for the segment that
+    /// recovery creates.
     private mutating func copyBatches(
         from end: End, into life: SegmentLife
     ) throws(RaftError) -> (bytes: [UInt8], sealed: LogMark) {

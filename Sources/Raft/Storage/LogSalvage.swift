@@ -14,7 +14,8 @@ struct LogSalvage {
         let payloadLength: Int
         let first: LogIndex
         var last: LogIndex
-        /// False if unreadable batches may have replaced the entries of the previous readable batch.
+        /// False if unreadable batches lie between this batch and the previous readable one, and may have replaced that
+        /// batch's entries.
         let followsPrevious: Bool
     }
 
@@ -27,7 +28,7 @@ struct LogSalvage {
     private var runs: [Run] = []
     /// The log state in the last batch header or segment header that was read.
     private var state = LogState()
-    /// The last entry of the last batch with entries.
+    /// The index and term of the last entry in the most recently read batch that has entries.
     private var tail = LogEnd.zero
     /// Whether the entries of the last readable batch are known to be still part of the log.
     private var isTailCurrent = true
@@ -72,7 +73,9 @@ struct LogSalvage {
             for entry in try entries(of: run, &reader) where entry.index >= start.index {
                 if entry.index == start.index { isSuperseded = entry.term != start.term }
                 if entry.index == start.index || isSuperseded { continue }
-                // Consecutive entries of one term have one leader, so they belong to one log.
+                // If unreadable batches precede this one, accept its first entry only if it follows the snapshot
+                // directly or has the previous entry's term. Consecutive entries of one term come from one leader, so
+                // they belong to the same log.
                 guard entry.index == last.index.next, entry.term >= last.term,
                     entry.index > run.first || run.followsPrevious || last == start
                         || entry.term == last.term
@@ -112,7 +115,8 @@ struct LogSalvage {
         var offset = SegmentHeader.blockLength
         var sequence: UInt64 = 0
         while offset < min(limit ?? .max, reader.size) {
-            // A write that ran out of space may have left batches with lower sequence numbers after the end.
+            // Skip stale batches: a write that ran out of space may have left some after the end of the log. They have
+            // lower sequence numbers.
             guard let batch = try reader.batchHeader(at: offset), batch.state.sequence > sequence,
                 (0..<1 << 48).contains(batch.payloadLength)
             else {
@@ -134,9 +138,10 @@ struct LogSalvage {
         }
     }
 
-    /// Applies the log state that a header reports: drops the truncated entries, and notes any skipped batches.
+    /// Takes over the log state from a batch header or segment header. Drops the entries that it truncates, and notes
+    /// whether unreadable batches before it may have replaced entries.
     /// - Parameters:
-    ///   - sequence: The sequence number that the state has if no batch before it was skipped.
+    ///   - sequence: The batch sequence number that `next` has if no batch before it was unreadable.
     ///   - kept: Entries after this index were truncated.
     private mutating func note(
         _ next: LogState, expecting sequence: UInt64, keeping kept: LogIndex

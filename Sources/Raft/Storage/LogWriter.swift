@@ -212,8 +212,8 @@ package struct LogWriter: Sendable {
             (log, found) = try recoverLog(request, from: saved?.origin)
         } catch {
             if error.code == .noSpace {
-                // Free space for the next attempt. The newest snapshot has just been verified, but not its value
-                // files.
+                // Free disk space for the next attempt to recover. The newest snapshot can replace the older ones: its
+                // file has just been verified, although its value files have not.
                 SnapshotStore.removeUnfinished(in: fileSystem)
                 RetentionFiles.removeData(in: fileSystem)
                 let check: ReplacementCheck? = restore.values.map {
@@ -255,8 +255,9 @@ package struct LogWriter: Sendable {
         } else {
             let stored = known.stored(since: members)
             recovered.repairSources = stored ?? members.configuration.members
-            // A sole member cannot be repaired. But without the stored member list, other members may exist: the lost
-            // entries may have added them.
+            // Fail if this is certainly the only member, because no peer can then repair its log. If the `members` file
+            // is unusable and the group's state is not known to be lost, the missing entries may have added other
+            // members, so go on.
             if recovered.repairSources.count == 1, isStateLost || stored != nil {
                 let reason =
                     isStateLost
@@ -315,8 +316,8 @@ package struct LogWriter: Sendable {
                 if let recovered = try? recover(aroundDamage: false) { return recovered }
                 let unreadable = error
                 do throws(RaftError) { return try recover(aroundDamage: true) } catch {
-                    // Damage found here results from the read error. Report that error, because the next start may
-                    // succeed.
+                    // This scan treats unreadable blocks as zeros, so damage that it finds results from the read error.
+                    // Report the read error, because the next start may succeed.
                     throw error.code == .logDamaged ? unreadable : error
                 }
             case .invalidConfiguration, .directoryLocked, .directoryUnusable, .noSpace,

@@ -17,7 +17,7 @@ extension LogWriter {
         /// Retry the jobs that wait for disk space.
         case tryAgain
         indirect case check(FileCheck)
-        /// Record the length of the lease promises that this member may make, in the ``PromiseFile``.
+        /// Record in the ``PromiseFile`` for how long this member may promise to honor a leader's lease.
         case recordPromise(Interval)
     }
 
@@ -32,14 +32,16 @@ extension LogWriter {
     package enum Done: Sendable {
         /// The directory's identity file, and the backup to bootstrap from if the bootstrap is not complete.
         indirect case loaded(Founding?, Backup?)
-        /// The members stored in the data directory. It is reported before ``loaded(_:_:)`` if they have ever changed.
+        /// The members that the `members` file lists. This result is reported before ``loaded(_:_:)``, and only if they
+        /// differ from the group's initial members.
         case knows([Peer])
         indirect case recovered(RecoveredLog)
         indirect case checked(FileCheck.Result)
         case stored
         case recordedPromise(hasSucceeded: Bool)
         case performed(LogJobsDone)
-        /// The reader thread should prepare this byte range of the spare, which becomes the next log segment.
+        /// The reader thread should prepare this byte range of the spare file that becomes the next log segment.
+        /// `isForBulk` is true if recent writes are so large that zero-filling the file would not pay off.
         case needsSpare(Range<Int>, isForBulk: Bool)
         /// A write has run out of disk space, and is waiting.
         case needsRoom
@@ -72,7 +74,7 @@ extension LogWriter {
 }
 
 extension LogWriter.Job {
-    /// Whether the job waits if the disk is full. Other jobs do not: a bootstrap, for example, fails on a full disk.
+    /// Whether the job waits for free space if the disk is full. Other jobs, such as a bootstrap, fail instead.
     var mayWait: Bool {
         switch self {
         case .recover, .perform, .mark: true

@@ -64,7 +64,8 @@ struct Migration {
                     in: fileSystem, header: segment.header, batches: segment.batches
                 ).file
                 defer { fileSystem.close(file) }
-                // Truncate all but the last segment: one that is shorter than its capacity shows that another follows.
+                // Truncate every segment but the last to its used length. Recovery takes a segment that is shorter than
+                // its capacity as proof that another one follows.
                 guard successor != nil else { return }
                 try fileSystem.truncate(file, to: segment.header.sealed.position.offset)
             }

@@ -5,7 +5,7 @@ struct PageChecksums: Sendable {
     private var full: [UInt32] = []
     /// The checksum of the last, incomplete page.
     private var last: UInt32 = 0
-    /// The checksum of all bytes of the file that have been added.
+    /// The running checksum of the whole file, over all bytes that have been added so far.
     private(set) var whole: UInt32 = 0
     /// The number of bytes that have been added.
     private(set) var count = 0

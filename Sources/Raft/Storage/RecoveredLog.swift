@@ -41,7 +41,7 @@ package struct RecoveredLog: Sendable {
     var freeBytes: Int = 0
     /// Whether the directory has a ``HoldsFile``, which lists the claims of log shipping receivers on the log.
     var hasHolds: Bool = false
-    /// The length of the lease promises that the member may have made before this start. See ``PromiseFile``.
+    /// For how long the member may have promised, before this start, to honor a leader's lease. See ``PromiseFile``.
     var promise: Interval = .seconds(0)
 
     /// Whether the log continues the state that the member starts from, without a gap.

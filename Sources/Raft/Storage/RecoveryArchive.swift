@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Moves a recovered member's files into a subdirectory, once the backup that replaces them is durable.
+/// Moves a member's old files into an archive subdirectory during disaster recovery, once the backup that replaces them
+/// is durable.
 ///
-/// The identity moves first and the log last. While the identity is in place, the directory is still the member's and
-/// recovery starts over. After that, no member starts until ``finish()`` has moved the rest.
+/// The identity file moves first and the log last. If the move is interrupted while the identity file is in place, the
+/// directory is still the member's, and disaster recovery starts over. If it is interrupted later, no member starts
+/// until ``finish()`` has moved the rest.
 package struct RecoveryArchive {
     private let fileSystem: any FileSystem
 
@@ -43,12 +45,14 @@ package struct RecoveryArchive {
             + names.filter(StartRecord.owns)
         let data = [SnapshotStore.directory, ValueDirectory.name, Storage.logDirectory].filter(
             names.contains)
-        // If neither the identity file nor data is left, any other member files were created by a later start.
+        // If the identity file and all data are gone, the move is complete. Any remaining files, such as a start
+        // record, were created by a later start and stay in place.
         let isDone = data.isEmpty && !names.contains(Founding.path)
         let moving = isDone ? [] : companions.filter(names.contains) + data
         var number = 1
         while names.contains(Self.name(cluster, number + 1)) { number += 1 }
-        // Use a new archive directory if files were copied back from the last one, so that it is not overwritten.
+        // If the last archive directory already has a file of the same name, an operator has copied files back from it.
+        // Use a new directory, so that the archive is not overwritten.
         if names.contains(Self.name(cluster, number)),
             try fileSystem.list(Self.name(cluster, number)).contains(where: moving.contains)
         {

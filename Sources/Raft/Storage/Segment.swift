@@ -161,7 +161,8 @@ extension WriteAheadLog {
         isSegmentSpent = false
         defer { fileSystem.close(ended.file) }
         do throws(FileError) {
-            // A segment shorter than its capacity proves that a successor existed, so recovery notices a lost one.
+            // Truncate the finished segment. A segment that is shorter than its capacity proves that a successor
+            // existed, so recovery notices if the successor is lost.
             try fileSystem.truncate(ended.file, to: ended.end.position.offset)
         } catch {
             guard error.reason == .noSpace else { throw error }

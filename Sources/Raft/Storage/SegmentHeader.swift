@@ -37,7 +37,8 @@ struct SegmentHeader: Hashable, Sendable {
     let capacity: Int
     /// The end of the previous segment's batches. Any bytes after it in that segment are ignored.
     let previous: LogMark
-    /// The end of the batches that were synced before the file got its final name.
+    /// The end of the initial batches, which were written and synced before the file got its final name, and so cannot
+    /// be torn.
     let sealed: LogMark
     /// The state of the log before this segment.
     let base: LogState

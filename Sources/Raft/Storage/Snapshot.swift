@@ -196,7 +196,8 @@ package struct SavedState: Sendable {
 package protocol RestoredState: AnyObject, Sendable {
     /// The cluster time at which the state machine next needs to be woken.
     var deadline: ClusterTime? { get }
-    /// The skipped commands whose skip decisions have not been applied yet. See ``ReplicatedMetadata/skipped``.
+    /// The commands that were not executed because they crash members, and whose skip decisions come after the snapshot
+    /// in the log. See ``ReplicatedMetadata/skipped``.
     var skipped: [CommandPosition] { get }
 }
 
@@ -207,7 +208,7 @@ package struct Restoration: Sendable {
 
     /// Rewrites the machine's commands when a legacy log is migrated.
     let migrateCommand: CommandMigration
-    /// The member's value files; nil if the code that restores the state has no other use for them.
+    /// The member's value files. If nil, the snapshot loader opens the value directory itself.
     let values: ValueDirectory?
     private let build: Build
 

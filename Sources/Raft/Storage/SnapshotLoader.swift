@@ -6,8 +6,8 @@ struct SnapshotLoader {
     struct Loaded {
         let snapshot: Snapshot
         let origin: Origin
-        /// The restored state machine, or why this release cannot run it. The error matters only if the log continues
-        /// from this snapshot.
+        /// The restored state machine, or the reason why this release cannot run it. The error matters only if the
+        /// member goes on to start from this snapshot.
         let restored: Result<any RestoredState, RaftError>
     }
 

@@ -80,9 +80,11 @@ struct SnapshotLoans: Sendable {
         return bytes
     }
 
-    /// Closes the snapshot files open for downloads that are damaged, or have not been read since the last call.
+    /// Closes each snapshot file that is open for a client's download, if it is damaged or has not been read since the
+    /// last call.
     mutating func closeUnused() {
-        // Always close a damaged file, because a new snapshot may just have replaced it.
+        // Always close a damaged file: a new snapshot may just have replaced it, and the next download must open that
+        // one.
         for place in lent.indices where lent[place].isDamaged { lent[place].isInUse = false }
         for unused in lent where !unused.isInUse { fileSystem.close(unused.file) }
         lent.removeAll { !$0.isInUse }

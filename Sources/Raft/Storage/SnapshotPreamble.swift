@@ -12,7 +12,8 @@ public struct SnapshotPreamble: Sendable {
         case endedSessions(UInt32)
         case sessions(UInt32)
         case tokens(UInt32)
-        /// The unfinished large commands that follow the current one, and the rest of the current one's bytes.
+        /// Within the section of partly applied large commands: how many follow the current one, and how many bytes of
+        /// the current one remain to be skipped.
         case unfinishedCommands(UInt32, bytes: Int)
     }
 

@@ -18,7 +18,7 @@ struct SnapshotStore: Sendable {
 
     let fileSystem: any FileSystem
     let identity: Identity
-    /// True if log shipping may need replaced snapshots, so the ``RetainedLog`` decides when to delete them.
+    /// True if log shipping may still need superseded snapshots. The ``RetainedLog`` then decides when to delete them.
     var isHeld: Bool = false
     private var writing: Writing?
     private let values: ValueDirectory
@@ -31,13 +31,13 @@ struct SnapshotStore: Sendable {
         var length = 0
         var synced = 0
         var checksum: UInt32 = 0
-        /// The offset of the state machine's bytes, if it will read them from the file. `pages` verifies those reads.
+        /// The file offset of the state machine's bytes; nil unless it will read them from disk, verified by `pages`.
         var stateStart: Int?
         var pages = PageChecksums()
         var uncached: (any UncachedWriter)?
 
-        /// The bytes between syncs; more for uncached writes, which leave the disk's queue early and delay the log
-        /// less.
+        /// The number of bytes written between syncs. It is higher for writes that bypass the page cache, because they
+        /// leave the disk's queue early and so delay the log's syncs less.
         var bytesPerSync: Int { (uncached == nil ? 1 : 4) * Storage.bytesPerSync }
     }
 
@@ -153,7 +153,7 @@ struct SnapshotStore: Sendable {
 // Writing this member's own snapshots.
 extension SnapshotStore {
     /// Begins a snapshot, and abandons any unfinished one.
-    /// - Parameter preamble: The number of bytes before the state machine's, if it will read its state from the file.
+    /// - Parameter preamble: The size of the metadata before the state; nil unless the state machine reads the file.
     mutating func begin(_ origin: Origin, preamble: Int? = nil) throws(FileError) {
         abandon()
         try fileSystem.createDirectory(Self.directory)
@@ -178,7 +178,7 @@ extension SnapshotStore {
         try append(Snapshot.head(origin, of: identity), marks: [])
     }
 
-    /// Writes the next part of a manifest.
+    /// Writes the next part of a manifest. `marks` says which of the bytes are value addresses or notes.
     mutating func append(_ bytes: [UInt8], marks: [UInt8]) throws(FileError) {
         if let block = encoder?.block(bytes, marks: marks) { try append(block) }
     }
@@ -236,7 +236,7 @@ extension SnapshotStore {
         collector.run()
         guard let start = body.stateStart else { return (snapshot, nil) }
         let path = Self.path(body.last.index)
-        // If the file cannot be opened, the state machine continues with the state that it has.
+        // If the new file cannot be opened, a disk state machine does not switch to it, and keeps its current state.
         let file = try? fileSystem.open(path, .read)
         return (
             snapshot,

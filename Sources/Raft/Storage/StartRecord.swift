@@ -20,7 +20,7 @@ struct StartRecord {
         names = try fileSystem.list("").filter(Self.owns).sorted()
     }
 
-    /// Whether a file in a data directory records a start.
+    /// Whether a file name in a data directory is that of a start record, which holds the id of a member's start.
     static func owns(_ name: String) -> Bool { start(named: name) != nil }
 
     private static func start(named name: String) -> StartID? {
@@ -30,7 +30,8 @@ struct StartRecord {
     /// The id of the latest start that the data directory records; nil if the directory is new.
     var latest: StartID? { names.compactMap(Self.start).max { $0.count < $1.count } }
 
-    /// The names of the start files if there are several, because copies of a data directory were mixed; otherwise nil.
+    /// The names of the start record files if there are several, which shows that copies of a data directory were
+    /// mixed. Nil if there is at most one, or if an interrupted update explains them.
     var conflict: [String]? {
         let isInterrupted = names.contains { $0.hasPrefix(Self.pendingPrefix) }
         return names.count > 1 && !isInterrupted ? names : nil
@@ -42,12 +43,13 @@ struct StartRecord {
         let next = StartID(after: latest, tag: tag)
         let pending = Self.pendingPrefix + next.description
         do throws(FileError) { try create(pending) } catch { return latest }
-        // If this fails, the `next-` file remains as the record of this start until the member starts again.
+        // The pending `next-start-…` file is already durable. If replacing the old files fails, it remains as the
+        // record of this start until the member starts again.
         try? replaceFiles(by: next, removing: pending)
         return next
     }
 
-    /// Creates the file that records the member's current start again, if it has been deleted.
+    /// Recreates the file that records the member's current start, if it has been deleted.
     /// - Returns: Whether the file had been deleted.
     func restore(_ start: StartID) throws(FileError) -> Bool {
         guard names.isEmpty else { return false }

@@ -189,9 +189,9 @@ extension FileSystem {
         return try open(path, .create)
     }
 
-    /// Writes zeros, so that later writes change no metadata and their sync costs one flush.
-    /// - Parameter isBesideLog: Whether the log is being written meanwhile. If so, periodic syncs keep the disk's
-    ///   queue short.
+    /// Zero-fills a range of a file, so that later writes to it change no file metadata and their sync costs one flush.
+    /// - Parameter isBesideLog: Whether the log is being written meanwhile. If so, periodic syncs keep the disk's queue
+    ///   short, so that the log's syncs are not delayed.
     func fill(_ file: FileHandle, _ part: Range<Int>, isBesideLog: Bool = false) throws(FileError) {
         let zeros: [UInt8] = Storage.zeros
         var done = 0

@@ -61,7 +61,8 @@ struct SessionDigest {
         add(rest)
     }
 
-    /// Hashes a command. One that no entry could hold gets a CRC, which is several times faster and so causes no election.
+    /// Hashes a command. A command that is too large for one log entry gets a CRC, which is several times faster, so
+    /// that hashing does not stall the member for long enough to cause an election.
     init(command bytes: UnsafeRawBufferPointer) {
         if bytes.count > LogEntry.maximumLength {
             let checksum: UInt32 = unsafe CRC32C.checksum(bytes, continuing: 0)

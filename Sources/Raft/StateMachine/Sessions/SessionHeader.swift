@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The start of an encoded ``SessionTable``, which changes when another group takes the table over.
+/// The header of an encoded ``SessionTable``. It is rewritten when another group takes the table over, such as one that
+/// is restored from a backup.
 ///
 /// Format 3 adds the skipped commands to format 2. In format 4, the header is also followed by a
 /// 4-byte length and a ``StandbyState``. Formats 5 to 7 are formats 2 to 4 for a table that ends with

@@ -6,9 +6,9 @@
 /// the same backup, or its commands would be taken for another client's. So each cluster skips a number of ids that is
 /// derived from its random cluster id, which all members know before they write their first snapshot.
 enum SessionIDRange {
-    /// Changes the fingerprint by which members check that they bootstrap from the same backup.
-    /// Members of older releases always skip ``leastSkip`` session ids and would write a different
-    /// first snapshot, so they must not bootstrap together with members of this release.
+    /// XORed into the backup's checksum in the fingerprint that members compare when they bootstrap from a backup.
+    /// Members of older releases lack this mask, so they cannot bootstrap together with members of this release. They
+    /// must not: they always skip ``leastSkip`` session ids, and would write a different first snapshot.
     static let fingerprintMask: UInt32 = 0x5E55_1D02
 
     /// The fewest session ids that a restored cluster skips. It is more than the old cluster can
@@ -27,8 +27,8 @@ enum SessionIDRange {
 
     /// Returns how many session ids a restored cluster skips after those in its backup.
     static func skip(in cluster: ClusterID) -> UInt64 {
-        // A cluster id without the tag comes from an older release. Its members may have finished
-        // bootstrapping, so skip the same fixed number of session ids as they do.
+        // A cluster id whose low 32 bits are not the tag from `drawCluster` comes from an older release. Members of
+        // that release may have finished bootstrapping, so skip the same fixed number of session ids as they do.
         guard cluster.low & 0xFFFF_FFFF == tag(cluster.high) else { return leastSkip }
         return leastSkip + cluster.high >> (64 - randomBits)
     }

@@ -139,8 +139,8 @@ package struct SessionTable: Sendable {
         tokens.expire(at: now, atMost: limits.tokenPurge)
         if !unfinished.isEmpty { unfinished.expire(at: now) }
         if kind == .termStart {
-            // A new leader's grace period is only for sessions that had not expired by the previous
-            // leader's last entry, so end the others first.
+            // After a change of leader, idle sessions do not expire for a grace period. That must not revive those that
+            // had expired by the previous leader's last entry, so end them first.
             sweep(at: before)
             graceEnd = ClusterTime(milliseconds: now.milliseconds + limits.grace)
         }
@@ -341,8 +341,8 @@ package struct SessionTable: Sendable {
         (time, graceEnd) = (now, ClusterTime(milliseconds: graceEnd.milliseconds + skipped))
     }
 
-    /// When a standby is promoted, skips the session ids that its lost source cluster may have
-    /// issued after its last shipped entry.
+    /// Skips a range of session ids when a standby is promoted. Its lost source cluster may have issued them after the
+    /// last entry that the standby received.
     /// - Parameter salt: Differs between clusters that are promoted from the same state.
     mutating func skipSessionIDs(salt: UInt32) { nextSession &+= 1 << 32 + UInt64(salt) << 10 }
 
