@@ -46,6 +46,7 @@ extension Applier where Machine: ~Copyable {
 }
 
 extension StateMachine where Self: ~Copyable {
-    /// False if an upgrade can change the bytes of an output, for example by adding an optional property to a `Codable` type.
+    /// Whether the encoding of an output stays the same across upgrades, so that state checksums may cover cached
+    /// replies. A `Codable` output does not qualify, because adding an optional property can change its bytes.
     static var hasStableOutputs: Bool { Output.self is any WireCodable.Type }
 }

@@ -10,7 +10,8 @@ public struct Divergence: Sendable, Hashable {
     public let lastAgreed: LogIndex
     /// Whether a majority of the voters agree on a state that differs from this member's.
     public let isOutvoted: Bool
-    /// True if the checksums are those of encoded states, which differ if the members' types do.
+    /// True if the state checksums were computed from the encoded states. They then also differ if the members'
+    /// programs declare different types for the state.
     var comparesEncodings: Bool = false
     /// True if the member's state checksum has matched a majority's since it loaded its state.
     var hasAgreedWithMajority: Bool = false
@@ -18,13 +19,14 @@ public struct Divergence: Sendable, Hashable {
     var isPersistent: Bool = false
 }
 
-/// Stops a member from rebuilding its state for ever when its program encodes that state differently.
+/// Limits how often a member rebuilds a state whose checksum differs from the majority's. If its program only encodes
+/// the same state differently, no rebuild helps, and the member would rebuild for ever.
 struct RebuildLimit: Sendable {
     /// The number of times that the state was rebuilt since its checksum last matched a majority's.
     private var rebuilds: Int = 0
 
-    /// How often a state that differs from the majority's is rebuilt.
-    /// The first rebuild may start from one of the member's own snapshots, so it proves nothing.
+    /// The maximum number of rebuilds of a state that differs from the majority's. One is not enough, because the first
+    /// may start from one of the member's own snapshots, which may hold the same wrong state.
     private static let maximum: Int = 2
 
     /// Counts the rebuild of a state that differs from the majority's, or marks the divergence as
@@ -64,9 +66,11 @@ struct StateMarks: Sendable {
     /// The number of state checksums kept for each member.
     /// Members can be compared while at most this many checksums apart.
     private static let kept = 64
-    /// A state machine that maintains no hash is compared only once in this many checksum intervals.
+    /// A state machine that maintains no hash gets a state checksum only once in this many checksum intervals, because
+    /// its whole state has to be encoded to compute one.
     private static let longPeriods: Int64 = 30
 
+    /// Creates a member's schedule of state checksums, with one checksum in each `interval` of cluster time.
     /// - Parameter time: The timestamp of the last entry that the state already includes.
     init(of member: MemberID, every interval: Interval, after time: ClusterTime) {
         self.member = member

@@ -5,15 +5,17 @@ package struct Timekeeper: Sendable {
     private var clock: ClusterClock = ClusterClock()
     /// The latest timestamp in the log. No later entry gets an earlier one.
     private(set) var lastStamp: ClusterTime
-    /// The source of the clock's initial time when this member last became leader.
+    /// Where the starting value of cluster time came from when this member last became leader, such as the wall clocks.
     package private(set) var beginning: ClusterClock.Beginning?
     private(set) var alarm: ClockAlarm?
     /// When cluster time is next compared with the wall clocks, in ``checkClocks(_:_:at:events:)``.
     private(set) var nextCheck: MonotonicTime = .zero
     private var lastTick: MonotonicTime = .zero
-    /// The cluster time at which a read was last confirmed. That read waits for the timers that were due by then.
+    /// The cluster time at which a read was last confirmed. That read waits until the state machine's timers that were
+    /// due by then have fired, so the ticks that fire them are urgent.
     var lastRead: ClusterTime = .zero
-    /// The milliseconds that the service subtracts from cluster time. See ``RaftNode/setClockLead(milliseconds:)``.
+    /// The offset in milliseconds that the application subtracts from cluster time, because cluster time is ahead and
+    /// cannot go back. The clock alarm takes it into account. See ``RaftNode/setClockLead(milliseconds:)``.
     var lead: Int64 = 0
     /// True if cluster time should jump forward, provided that this ends no timer, session or idempotency token early.
     var wantsCorrection: Bool = false
@@ -61,8 +63,8 @@ package struct Timekeeper: Sendable {
         if case .entries(_, let entries) = message, let last = entries.last {
             latest = max(latest, last.time)
         }
-        // The limit is far higher without a leader: the member may have been down for long, and its wall clock may
-        // never have been set.
+        // Allow the message's time to be far further ahead while no leader is known: this member may have been down for
+        // long, and its wall clock may never have been set.
         let lead: Interval =
             clock.isKnown && hasLeader ? .seconds(30 * 86_400) : .seconds(100 * 365 * 86_400)
         let known: Int64 = max(clusterTime(at: now), now.wall).milliseconds
@@ -123,8 +125,9 @@ package struct Timekeeper: Sendable {
         _ core: RaftCore, _ options: ReplicaOptions, at now: Moment, events: inout [ClockEvent]
     ) {
         nextCheck = now.monotonic + .seconds(1)
-        // Groups that share their time (`correctsClock` is off) do not catch up once wall clocks have set their clock.
-        // Catching up stops at a group's first command, so it would move only some groups, and they would drift apart.
+        // Groups that share one cluster time (`correctsClock` is off) do not jump forward in `catchUp` if their time
+        // started from the wall clocks. A group can jump only until its first command, so only some would, and the
+        // groups' times would differ.
         if options.correctsClock || beginning != .wallClocks {
             _ = catchUp(core, options, at: now, &events)
         }
@@ -136,7 +139,8 @@ package struct Timekeeper: Sendable {
             core.role == .leader && options.correctsClock && mayCorrect
             && agreedTime(core, options, at: now).map { mayJump(to: $0, options, at: now) } == true
         behindCount = isBehind ? behindCount + 1 : 0
-        // No other member confirms a sole voter's wall clock. So it waits for 60 checks, to ignore a brief clock step.
+        // No other member confirms a sole voter's wall clock. So a sole voter corrects cluster time only after 60
+        // checks in a row have found it behind, to ignore a brief step of the wall clock.
         wantsCorrection = behindCount >= (core.configuration.voters.count > 1 ? 3 : 60)
         guard let offset = wallClockOffset(at: now) else { return }
         let limit: Int64 = Int64(options.clockAlarmOffset.nanoseconds / 1_000_000)
@@ -181,12 +185,12 @@ package struct Timekeeper: Sendable {
         guard clock.awaitsMajority, !hasCommandsSinceStart else { return false }
         var time: ClusterTime? = agreedTime(core, options, at: now)
         if time != nil {
-            // Keep comparing with the wall clocks while the starting time has an upper bound,
-            // because that bound may still rise.
+            // Keep comparing cluster time with the wall clocks while the application limits its starting value
+            // (`RaftNode.limitClockStart`), because the application may still raise that limit.
             clock.awaitsMajority = clock.startLimit != nil
         } else if case .log = beginning {
-            // Accept wall clocks that agree only to within an hour, because they may have drifted
-            // apart in a stop of weeks.
+            // Cluster time resumed from the last log entry, far behind the wall clocks. Accept wall clocks that agree
+            // only to within an hour, because they may have drifted apart while the cluster was down for weeks.
             time = clock.agreedTime(
                 as: core.id, in: core.configuration, within: .seconds(3600), at: now,
                 recent: Self.recent(core))
@@ -220,8 +224,8 @@ package struct Timekeeper: Sendable {
         return agreed.milliseconds - time.milliseconds
     }
 
-    /// The latest cluster time to which followers accept a single jump from `time`, if their wall
-    /// clocks do not confirm it.
+    /// The furthest that a leader may move cluster time forward from `time` in one jump. Followers may reject a longer
+    /// jump unless their own wall clocks confirm it.
     static func jumpLimit(from time: ClusterTime) -> ClusterTime {
         ClusterTime(milliseconds: time.milliseconds + 25 * 86_400_000)
     }

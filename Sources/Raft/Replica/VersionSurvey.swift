@@ -36,7 +36,8 @@ struct VersionSurvey: Sendable {
     private var answers: [Answer] = []
     /// When the members were last asked which versions they support.
     var lastAsked = MonotonicTime.zero
-    /// The index of this leader's entry that raises the version, until this member has applied it.
+    /// The index of the entry that this leader has appended to activate newer machine or framework versions; nil once
+    /// this member has applied it.
     var rise: LogIndex?
 
     /// Whether the current query for the members' supported versions began less than `limit` ago.

@@ -82,7 +82,7 @@ struct VersionTracker: Sendable {
     /// Activates the machine and framework versions that an applied entry names.
     mutating func applied(_ entry: LogEntry) {
         survey.rise = nil
-        // An entry that was applied can be decoded.
+        // Decoding the versions cannot fail here, because applying the entry has already decoded them.
         guard let risen = try? entry.versions(), risen.rises(above: active) else { return }
         active = risen
     }

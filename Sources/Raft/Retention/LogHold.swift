@@ -3,16 +3,17 @@
 /// A claim by a receiver of shipped entries, which keeps a member from deleting the log that the receiver still needs.
 /// See <doc:LogShipping>.
 public struct LogHold: Codable, Hashable, Sendable {
-    /// The receiver's name, of at most ``maximumNameBytes``.
+    /// The name of the log-shipping receiver that owns this hold, of at most ``maximumNameBytes`` bytes.
     public let name: String
-    /// The receiver needs the entries after this index.
+    /// The last entry that the log-shipping receiver has stored. The member keeps the entries after it.
     public let index: LogIndex
-    /// Whether the receiver also needs the state at its index: an earlier snapshot, and the log from there.
+    /// Whether the log-shipping receiver must also be able to rebuild the state at ``index``. The member then also
+    /// keeps a snapshot at or before that index, and the log from there.
     public let needsState: Bool
 
     /// The maximum number of log holds that a member keeps. Beyond that, it drops those with the lowest indexes.
     public static var maximumCount: Int { 16 }
-    /// The maximum length of a receiver's name, in bytes. A member ignores a log hold with a longer name.
+    /// The maximum length of a log hold's ``name``, in bytes. A member ignores a hold with a longer name.
     public static var maximumNameBytes: Int { 255 }
 
     /// Creates a claim that keeps a member from deleting the entries after `index`.
@@ -27,7 +28,7 @@ public struct LogHold: Codable, Hashable, Sendable {
 
 /// What a member keeps on its disk only because of ``LogHold``s.
 public struct LogRetentionStatus: Hashable, Sendable {
-    /// The receivers' claims on the log, sorted by name.
+    /// The member's log holds, with which log-shipping receivers keep it from deleting entries, sorted by name.
     public var holds: [LogHold] = []
     /// The last entry that the member has deleted. A log hold before that entry has no effect until the hold advances.
     public var deletedIndex: LogIndex = .zero
@@ -35,18 +36,18 @@ public struct LogRetentionStatus: Hashable, Sendable {
     public var byteCount: Int = 0
     /// The current size of the ``LogRetentionBudget`` in bytes, for all nodes that share it. It is 0 without log holds.
     public var budgetBytes: Int = 0
-    /// How often the member has deleted entries or a snapshot that a receiver had claimed, since it started.
+    /// The number of times since its start that the member has deleted entries or a snapshot that a ``LogHold`` needed.
     public var lossCount: Int = 0
 
-    /// Creates the status of a member that retains nothing for receivers.
+    /// Creates the status of a member that has no log holds and retains no files.
     public init() {}
 
-    /// The receivers' claims that have an effect, because the member has not deleted the entries that they need.
+    /// The log holds that have an effect, because the member has not deleted the entries that they need.
     public var activeHolds: [LogHold] { holds.filter { $0.index >= deletedIndex } }
 }
 
 package enum LogHoldChange: Sendable {
-    /// Adds a receiver's claim on the log, or advances the existing claim with the same name.
+    /// Adds a log hold, or advances the existing hold with the same name.
     case advance(LogHold)
     case release(String)
 

@@ -1,22 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Asks the reader thread to delete the retained segments and snapshots that no receiver needs, or that
-/// exceed the disk budget.
+/// Asks the reader thread to delete the retained segments and snapshots that no ``LogHold`` needs, or that exceed the
+/// disk budget.
 package struct RetentionReview: Sendable {
     var changes: [LogHoldChange] = []
-    /// The last entry before the log that the member itself uses.
+    /// The index just before the first entry of the member's Raft log. Earlier entries exist only in retained segments.
     let base: LogIndex
     /// The free space that the member needs for itself.
     let reserveBytes: Int
     /// True if a write has failed for lack of disk space, so that all retained files are to be deleted.
     var mustFreeSpace: Bool = false
-    /// The first segment of the log if the log has just been recovered; otherwise nil.
+    /// The number of the Raft log's first segment if the log has just been recovered at startup; otherwise nil.
     var firstSegment: UInt64?
 }
 
 package struct RetentionReport: Sendable {
     var status: LogRetentionStatus = LogRetentionStatus()
-    /// The names of the receivers whose retained entries were deleted, and of those that have lost only their snapshot.
+    /// The names of the log holds whose retained entries were deleted. `lostStates` names those that have lost only
+    /// their snapshot.
     var lostEntries: [String] = []
     var lostStates: [String] = []
     /// True if the review of the retained files has to be repeated because of a disk error.
@@ -57,7 +58,7 @@ struct RetainedLog: Sendable {
 
     // MARK: Keeping and deleting
 
-    /// Retains the compacted segments that a receiver still needs, before the member deletes the others.
+    /// Retains the compacted segments that a ``LogHold`` still needs, before the member deletes the others.
     mutating func retain(_ compacted: [RetainedSegment]) {
         try? refreshSnapshots()
         for var segment in compacted {
@@ -131,15 +132,18 @@ struct RetainedLog: Sendable {
         }
     }
 
-    /// The entry after which the log must be kept for a receiver. Zero also stands for the initial
-    /// state, which has no file.
+    /// Returns the index after which the log must be kept for a log hold.
+    ///
+    /// If the hold needs the state too, that is the index of the newest snapshot at or before the hold. Without such a
+    /// snapshot it is zero while the log is complete, because the state can be rebuilt from the initial state, which
+    /// needs no snapshot file.
     private func start(of hold: LogHold) -> LogIndex {
         guard hold.needsState else { return hold.index }
         return snapshots.newest(in: state.deletedIndex...hold.index)
             ?? (state.deletedIndex == .zero ? .zero : hold.index)
     }
 
-    /// The earliest entry after which any receiver needs the log.
+    /// The lowest index after which any log hold needs the entries.
     private var firstNeeded: LogIndex { state.active.map(start).min() ?? LogIndex(.max) }
 
     private mutating func removeUnneeded() {
@@ -150,17 +154,18 @@ struct RetainedLog: Sendable {
             RetainedSegment.remove(segment.number, in: fileSystem)
             state.deletedIndex = max(state.deletedIndex, segment.last)
         }
-        // Also keep the first snapshot after each receiver's position. Otherwise a receiver that always lags behind the
-        // member's own snapshots could never release the earlier one.
+        // Keep the snapshot that each log hold starts from, and also the first one after its index. Otherwise a hold
+        // that always lags behind the member's current snapshots would never reach a newer snapshot, and the older one
+        // could never be deleted.
         let wanted: [LogIndex?] = state.active.filter(\.needsState).flatMap { hold in
             [start(of: hold), snapshots.all.first { $0.index > hold.index }?.index]
         }
         snapshots.remove { !wanted.contains($0) }
     }
 
-    /// Deletes one retained snapshot or segment.
+    /// Deletes one retained snapshot or segment to free space, even if a log hold needs it.
     ///
-    /// Snapshots are deleted first, because a receiver can continue without them but not without entries.
+    /// Snapshots are deleted first, because a log-shipping receiver can continue without them but not without entries.
     /// - Returns: False if nothing is left to delete.
     private mutating func giveUpOne() -> Bool {
         let holds: [LogHold] = state.active.filter(\.needsState)
@@ -203,7 +208,8 @@ struct RetainedLog: Sendable {
         var found: [RetainedSegment] = []
         for number in Set(kept + indexed).sorted() {
             let path: String = RetentionFiles.segmentPath(number)
-            // A power failure can undo the rename, so a retained segment may still have its original name.
+            // A segment is renamed when it is retained, but a power failure can undo that. So a file that has its
+            // original name belongs to the Raft log only if it is not before the log's first segment.
             let isInUse: Bool = live.contains(number) && number >= review.firstSegment ?? 0
             guard !isInUse, var segment = try RetainedSegment.readIndex(of: number, in: fileSystem)
             else {
@@ -228,7 +234,8 @@ struct RetainedLog: Sendable {
 
     // MARK: Reading
 
-    /// The earliest entry after which the retained segments continue without a gap up to `base`.
+    /// Returns the lowest index after which the retained segments hold every entry through `base`, the index just
+    /// before the Raft log.
     func firstIndex(leadingTo base: LogIndex) -> LogIndex {
         segments.reversed().reduce(base) { $1.last >= $0 ? min($0, $1.base) : $0 }
     }

@@ -9,7 +9,8 @@
 /// - for each placement, its index (8), its offset (8) and whether it truncates (1)
 package struct RetainedSegment: Sendable {
     let number: UInt64
-    /// The segment has the committed entries after `base`, through `last`.
+    /// The index just before the segment's first entry. The segment has the committed entries from there through
+    /// `last`.
     let base: LogIndex
     let last: LogIndex
     private(set) var decisions: [SkipDecisions.Decision] = []

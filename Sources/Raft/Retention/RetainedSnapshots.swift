@@ -15,7 +15,8 @@ struct RetainedSnapshots: Sendable {
 
     var byteCount: Int { all.reduce(0) { $0 + $1.byteCount } }
 
-    /// The newest snapshot in a range of indexes, whether the member uses it itself or only retains it for a receiver.
+    /// The newest snapshot in a range of indexes, whether the member uses it itself or only retains it for a
+    /// ``LogHold``.
     func newest(in range: ClosedRange<LogIndex>) -> LogIndex? {
         (current + all.map(\.index)).filter(range.contains).max()
     }

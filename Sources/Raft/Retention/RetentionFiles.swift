@@ -45,7 +45,8 @@ enum RetentionFiles {
             ? snapshotPath(index) : SnapshotStore.path(index)
     }
 
-    /// Removes a snapshot from those that a start may load. If a receiver needs it, it is renamed instead of deleted.
+    /// Removes a snapshot from those that the member may load at startup. If a log hold needs it (`isHeld`), its file
+    /// is renamed instead of deleted.
     static func retire(snapshot index: LogIndex, isHeld: Bool, in fileSystem: any FileSystem)
         throws(FileError)
     {

@@ -4,18 +4,20 @@
 /// one review is in flight.
 struct RetentionSchedule: Sendable {
     private(set) var status: LogRetentionStatus = LogRetentionStatus()
-    /// False while no receiver has a claim on the member's log.
+    /// False while the member has no ``LogHold``.
     private(set) var isActive: Bool = false
     private var released: [String] = []
     private var advanced: [LogHold] = []
-    /// The changes of log holds that the reader thread is processing. They are sent again if its review fails.
+    /// The changes of log holds that the reader thread is applying while it reviews which retained files to delete.
+    /// They are submitted again if that review fails.
     private var inFlight: [LogHoldChange]?
     private var mustFreeSpace: Bool = false
     private var nextReview: MonotonicTime?
 
     /// The time between reviews of which retained files to delete.
     ///
-    /// It is shorter than the time for which a lack of space goes unreported while retained files can still be deleted.
+    /// A member delays reporting a full disk while it can still delete retained files. This interval is shorter than
+    /// that delay, so that a review can free space first.
     private static var interval: Interval { .milliseconds(500) }
 
     @inline(__always)

@@ -67,7 +67,8 @@ public struct AppliedCommands<Machine: StateMachine & ~Copyable>: AsyncSequence,
         /// - Throws: ``AppliedCommandsError`` if the next command is unavailable.
         public mutating func next() async throws(AppliedCommandsError) -> Element? {
             guard !isFinished else { return nil }
-            // Assume that the sequence ends here. Only the path that returns a command resets the flag.
+            // Assume that the sequence ends here, so that it stays finished after an error or a nil result. Only the
+            // path that returns a command resets `isFinished`.
             isFinished = true
             if records.isEmpty {
                 entry = nil

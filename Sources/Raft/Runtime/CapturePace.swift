@@ -33,13 +33,15 @@ struct CapturePace {
     /// The bytes of commands do not predict an overrun, because short commands can make the machine
     /// retain much data.
     private var hurriedCaptures = 0
-    /// The number of overruns since the last completed snapshot.
+    /// The number of snapshots since the last completed one that were overrun: they were abandoned because too much of
+    /// the state changed while they were written.
     private var overruns = 0
 
     private static let shortestSlice = Interval(nanoseconds: 250_000)
     private static let longestSlice = Interval(nanoseconds: 750_000)
     private static let hurriedSlice = Interval.milliseconds(2)
-    /// The time that a snapshot gets per iteration if obsolete value files cannot be deleted before it is done.
+    /// The time that a snapshot gets per event-loop iteration while obsolete value files wait for it to finish, because
+    /// only then can they be deleted.
     ///
     /// It is long, because under a flood of writes the data directory keeps growing until then.
     private static let freeingSlice: Interval = .milliseconds(10)
@@ -52,9 +54,11 @@ struct CapturePace {
     private static let longestRestFactor: UInt64 = 24
     /// For how long after applying a command the event loop counts as busy, so that a snapshot pauses between slices.
     private static let busyTime = Interval.milliseconds(100)
-    /// For how long after a snapshot's last slice commands keep waiting for it, if its disk makes no progress.
+    /// Applying may be paused so that a snapshot can finish. If the snapshot writes nothing for this long, its disk is
+    /// assumed to hang, and applying resumes.
     private static let diskPatience = Interval.milliseconds(500)
-    /// The bytes of commands that may be applied during a snapshot before it counts as behind.
+    /// The bytes of commands that may be applied while a snapshot is written. Beyond that, the snapshot has fallen
+    /// behind, and gets a long slice of every event-loop iteration.
     ///
     /// The allowance grows by one byte for every two bytes that the snapshot writes.
     private static let toleratedBytes = 24 << 20
@@ -97,20 +101,21 @@ struct CapturePace {
     /// Retries end after the third overrun in a row, because commands already waited for all of that attempt.
     var triesAgain: Bool { overruns <= 2 }
 
-    /// Returns the time until which applying pauses for the current snapshot, or nil if it
-    /// continues.
+    /// Returns the time until which applying commands pauses so that the current snapshot can finish, or nil if
+    /// applying continues.
     ///
-    /// After one overrun, commands wait while the snapshot is urgent. After two, they wait for the
-    /// whole snapshot. They stop waiting if the disk hangs.
-    /// - Parameter isUrgent: Whether the state machine is running out of space for the data that it
-    ///   retains.
+    /// A snapshot is overrun, and abandoned, if too much of the state changes while it is written. After one overrun,
+    /// applying pauses while `isUrgent` is true. After two, it pauses for the whole snapshot. It resumes if the disk
+    /// hangs.
+    /// - Parameter isUrgent: Whether the state machine is running out of space for the old data that it retains for the
+    ///   snapshot.
     func holdsCommands(at now: MonotonicTime, isUrgent: Bool) -> MonotonicTime? {
         guard overruns >= (isUrgent ? 1 : 2) else { return nil }
         let end = lastSlice + Self.diskPatience
         return now < end ? end : nil
     }
 
-    /// Returns whether the current snapshot works or pauses now, and for how long.
+    /// Decides whether the event loop writes more of the current snapshot now or pauses it, and for how long.
     /// - Parameters:
     ///   - idle: The event loop's total idle time so far.
     ///   - isUrgent: Whether the state machine is running out of space for the data that it

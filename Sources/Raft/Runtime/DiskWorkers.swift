@@ -66,7 +66,7 @@ final class DiskWorkers {
 
     func submit(_ job: ValueJob) { values?.submit(job) }
 
-    /// Queues a read for a backup. Reads fail unless the member `isServing`.
+    /// Queues a read of part of a file, for a backup or for log shipping. The read fails if `isServing` is false.
     func submit(_ read: SnapshotRead, isServing: Bool) {
         snapshotReads.append(read)
         if snapshotReads.count == 1 { startSnapshotRead(isServing: isServing) }

@@ -57,8 +57,8 @@ final class LogLane: Sendable {
             worker = pooled
             enqueue = { pooled.submit($0) }
         } else if fileSystem is InMemoryFileSystem {
-            // A write to an in-memory file system never blocks. So it runs on the caller's thread,
-            // unless it must follow queued jobs.
+            // A write to an in-memory file system never blocks. So it runs on the caller's thread, unless earlier jobs
+            // are still queued for the log thread, which it must not overtake.
             let queuedCount: Locked<Int> = Locked(0)
             let own: Worker<Job> = Worker(name: "raft-log", capacity: 1 << 16) { batch in
                 body(&batch)

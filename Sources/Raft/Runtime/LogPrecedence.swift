@@ -9,13 +9,14 @@
 struct LogPrecedence {
     /// The latest time until which applying waits for a pending log write, or nil if it does not wait.
     private(set) var end: MonotonicTime?
-    /// Whether the last event-loop iteration left entries to apply. If so, applying does not wait for log writes.
+    /// Whether the last event-loop iteration left committed entries unapplied. If so, applying does not pause to let a
+    /// log write go first.
     var isApplyingBehind = false
     private var wasAsked = false
     private var hasAnswered = false
 
-    /// The longest time that applying waits for a log write. If the disk takes longer, there is
-    /// enough time to apply during the write.
+    /// The longest time that applying entries pauses to let a log write go first. A disk that takes longer leaves
+    /// enough time to apply entries during the write.
     private static let patience = Interval.milliseconds(1)
 
     /// Records that a write was submitted to the log thread.

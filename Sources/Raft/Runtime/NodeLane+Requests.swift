@@ -172,7 +172,8 @@ extension NodeLane where Machine: ~Copyable {
         }
     }
 
-    /// Marks a proposal's call as begun. Returns false if the caller has already cancelled it.
+    /// Marks the caller's async call as taken by the event loop, and gives it the sequence number of the next proposal.
+    /// Returns false if the caller has already cancelled it.
     private func begins(_ patience: Patience) -> Bool {
         patience.call?.begin(as: member.replica?.proposals.outbox.nextSequence ?? 0) ?? true
     }

@@ -337,7 +337,7 @@ extension NodeLane where Machine: ~Copyable {
 
     private var idleTime: Interval { Interval(nanoseconds: loop.idleNanoseconds) }
 
-    /// The size in bytes at which a part of a snapshot ends.
+    /// The number of bytes after which the event loop ends one part of the snapshot that it is taking.
     private static var capturedBytes: Int { 256 << 10 }
 
     func answerStatusRequests(_ status: NodeStatus) {

@@ -45,7 +45,8 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         case skipCommand(CommandPosition, ContainmentDriver.Completion)
     }
 
-    /// A caller's deadline, and the call through which it can cancel the request earlier.
+    /// The two ways in which a request can end early: its caller's deadline, and the async call that the caller may
+    /// cancel.
     struct Patience: Sendable {
         var deadline: MonotonicTime?
         var call: (any RevocableCall)?
@@ -249,8 +250,8 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         if isBlocking { return finishBlockingTurn(at: now) }
         precedence.decide(
             isAwaited: !pending.isEmpty || !readers.waiting.isEmpty, at: now.monotonic)
-        // Applying may complete commands and make room for waiting proposals, so `endTurn` runs
-        // again afterwards to send them.
+        // Applying entries may complete commands, which makes room for proposals that wait to be sent. So `endTurn`
+        // runs again afterwards to send those proposals.
         if !(readers.holdsState && goOnReading()), applyingWaits(at: now) == nil,
             applySlice(at: now)
         {

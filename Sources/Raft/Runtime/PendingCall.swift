@@ -23,7 +23,7 @@ class PendingCall: RevocableCall, @unchecked Sendable {
         case new
         /// The caller waits, and the event loop has not taken the call.
         case waiting
-        /// The event loop has taken the call, and only the event loop can withdraw it.
+        /// The event loop has taken the call from its queue, so a cancellation must ask the event loop to withdraw it.
         case begun
         /// The command is on its way to the leader, and can no longer be withdrawn.
         case sent

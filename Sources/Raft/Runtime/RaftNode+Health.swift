@@ -66,9 +66,10 @@ extension RaftNode where Machine: ~Copyable {
     ///
     /// Use it if your service knows the current time from another group.
     ///
-    /// Without a limit, the group resumes at its wall clocks, and fast ones make its timers fire early. Set
-    /// ``ReplicaOptions/clockStartTimeout``, and call this method on the event loop once the node has loaded its state.
-    /// A leader that was elected before the call then moves its clock forward, unless it has logged a command.
+    /// Without a limit, cluster time resumes at the time of the members' wall clocks, so clocks that are ahead make
+    /// timers fire early. Set ``ReplicaOptions/clockStartTimeout``, and call this method on the event loop once the
+    /// node has loaded its state. If a leader was elected before the call, it then moves cluster time forward, unless
+    /// it has already logged a command.
     /// - Parameter time: The latest time that the group can have now; nil to rely on the wall clocks.
     public func limitClockStart(to time: ClusterTime?) {
         precondition(

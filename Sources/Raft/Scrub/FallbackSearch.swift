@@ -5,12 +5,13 @@
 /// Rebuilding the state renames the newer snapshots to `*.damaged`, so everything that it may need is verified first.
 package struct FallbackSearch: Sendable {
     package let file: UInt32
-    /// The index just before the log's first entry, and the last index that is committed and durable.
+    /// The index just before the log's first entry. `end` is the last index that is committed and durable.
     let base: LogIndex
     let end: LogIndex
     let map: LogMap
 
-    /// The size limit for a candidate snapshot. Verifying a larger one would keep the reader thread busy for too long.
+    /// The maximum size of a snapshot from which the state may be rebuilt. Verifying a larger one would keep the reader
+    /// thread busy for too long.
     private static var maximumBytes: Int { 1 << 30 }
 
     /// Finds a snapshot that does not need the damaged value file, and verifies it and the log entries after it.

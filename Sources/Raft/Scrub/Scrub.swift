@@ -4,7 +4,7 @@
 struct Scrub: Sendable {
     /// The facts about the member's log and snapshots that decide the next step of a scrub.
     struct Files {
-        /// The first segment that holds entries.
+        /// The number of the first log segment that holds entries; nil if none does.
         let firstSegment: UInt64?
         let isSnapshotCurrent: Bool
         /// Whether a snapshot is being written, or a damaged one replaced.
@@ -19,7 +19,7 @@ struct Scrub: Sendable {
     private struct Pass {
         enum Stage {
             case starting
-            /// A snapshot manifest is being written, so that the scrub finds the current addresses of all values in it.
+            /// The scrub waits for a new snapshot, whose manifest lists the current addresses of all values to verify.
             case awaitingSnapshot(until: MonotonicTime)
             case snapshots
             /// The scrub is verifying the log, and continues at this position.
@@ -87,7 +87,8 @@ struct Scrub: Sendable {
         if !isBusy, pass?.isUrgent != true { deadline = .zero }
     }
 
-    /// Resumes the scrub when the member begins to serve with a new state. The report of any earlier job was dropped.
+    /// Resumes the scrub when the member begins to serve with a newly loaded state. The result of a scrub job that was
+    /// in progress has been dropped, so the current pass starts over.
     mutating func resume(at now: MonotonicTime) {
         pass?.stage = .starting
         isBusy = false
@@ -111,7 +112,7 @@ struct Scrub: Sendable {
     /// - Parameter isHeld: Whether the scrub must pause until the repairs of damaged values have caught up.
     mutating func next(_ files: Files, isHeld: Bool, at now: Moment) -> Step? {
         guard let due = deadline, now.monotonic >= due else { return nil }
-        // Check again soon, unless a job begins below.
+        // Ask to be called again in 20 ms, in case the scrub has to wait and no job begins below.
         deadline = now.monotonic + .milliseconds(20)
         if lastTime == nil { return run(.recall(now.wall)) }
         choosePass(at: now.monotonic)
@@ -122,10 +123,12 @@ struct Scrub: Sendable {
         guard !isHeld else { return nil }
         let firstSegment: UInt64 = files.firstSegment ?? max(1, logEnd.segment)
         switch current.stage {
-        // Take a snapshot first, to list all values and to cover the entries of damaged segments, which a pass skips.
+        // Take a snapshot first. Its manifest lists all values to verify, and it makes the entries of log segments that
+        // are known to be damaged unnecessary. A scrub pass skips those segments.
         case .starting
         where (hasValueFiles || hasDamagedLog(from: firstSegment)) && !files.isSnapshotCurrent:
-            // Wait for the snapshot with a timeout, because none can begin while an entry waits for a value.
+            // Wait for the snapshot with a timeout, because no snapshot can begin while applying an entry is blocked on
+            // a value from disk.
             pass?.stage = .awaitingSnapshot(until: now.monotonic + .seconds(60))
             return .takeSnapshot
         case .awaitingSnapshot(let end) where files.isTakingSnapshot && now.monotonic < end:
@@ -146,7 +149,8 @@ struct Scrub: Sendable {
         if exchange(&isRequested, with: false) {
             (pass, suspectFiles) = (Pass(files: nil, isUrgent: true), [])
         } else if !suspectFiles.isEmpty, pass?.isUrgent != true {
-            // Verify the suspect value files first. A periodic pass that this interrupts is still due afterwards.
+            // Verify the value files that are suspected of damage first. If that interrupts a periodic scrub pass, the
+            // periodic pass is still due afterwards.
             pass = Pass(files: exchange(&suspectFiles, with: []), isUrgent: true)
         } else if pass == nil, let nextPeriodic, now >= nextPeriodic {
             pass = Pass(files: nil, isUrgent: false)

@@ -2,13 +2,14 @@
 
 /// One step of a scrub, for the reader thread.
 package enum ScrubJob: Sendable {
-    /// Reads the time of the last full scrub. If none is stored, it stores this time.
+    /// Reads the time of the last full scrub from its file. If none is stored, the given time is stored as the start of
+    /// the wait for the first scrub.
     case recall(ClusterTime)
     /// Begins a scrub pass by opening the snapshots. With `files`, only the values in those value files are verified.
     case begin(files: [UInt32]?)
     /// Verifies the next values, or the next part of a snapshot file.
     case proceed
-    /// Verifies the first batches in a part of the log, all in one segment.
+    /// Verifies a limited number of write batches from the start of a range of the log, all in one segment.
     case log(Range<LogPosition>)
     /// Stores the time of a full scrub.
     case record(ClusterTime)
@@ -17,7 +18,8 @@ package enum ScrubJob: Sendable {
 /// The result of a ``ScrubJob``.
 package struct ScrubReport: Sendable {
     enum Subject: Sendable {
-        /// The time in the scrub's record file, and whether a scrub finished then or the member began to wait for one.
+        /// The time read from the ``ScrubRecord``: when the last full scrub ended or, if `hasFinished` is false, when
+        /// the member began to wait for its first.
         case recalled(ClusterTime, hasFinished: Bool)
         /// How many bytes of values and snapshots have been verified, and how many there are in total.
         case snapshots(done: Int, total: Int, isFinished: Bool)
@@ -34,7 +36,7 @@ package struct ScrubReport: Sendable {
     var error: RaftError?
     /// The number of findings of damage that only a new snapshot can repair.
     var findingCount: Int = 0
-    /// Whether damage to a snapshot has kept the values that it refers to from being verified.
+    /// True if a snapshot is damaged, so that the scrub could not verify the values that the snapshot refers to.
     var hidesValues: Bool = false
 
     mutating func note(_ found: RaftError) {

@@ -39,7 +39,7 @@ struct ScrubReader: Sendable {
     /// The value files that this scrub pass verifies; nil for a full pass over all files.
     private var files: Set<UInt32>?
     private var cursor: ValueCursor?
-    /// The snapshots that remain to be verified, and how far the first has been read.
+    /// The indexes of the snapshots that remain to be verified. `current` tells how far the first has been read.
     private var indexes: [LogIndex] = []
     private var current: (snapshot: OpenSnapshot, offset: Int, checksum: UInt32)?
     private var progress: (done: Int, total: Int) = (0, 0)
@@ -194,8 +194,8 @@ struct ScrubReader: Sendable {
         return report
     }
 
-    /// Reads every batch, as recovery does. That includes batches with only a vote or a sync watermark, and replaced
-    /// entries.
+    /// Verifies the next write batches of a log segment. Like recovery, it leaves none out: it also reads batches with
+    /// only a vote or a sync watermark, and those whose entries were later replaced.
     private func readBatches(_ range: Range<LogPosition>) throws(RaftError)
         -> (next: LogPosition, byteCount: Int)
     {

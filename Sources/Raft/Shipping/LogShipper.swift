@@ -6,7 +6,8 @@ struct LogShipper: Sendable {
     var decisions: SkipDecisions
     /// True while the member retains log for receivers (``LogHold``), so that compacted entries may still be on its disk.
     var isRetaining: Bool = false
-    /// The lowest log indexes that receivers have asked for in the current two-second period and in the one before.
+    /// The lowest log indexes that log-shipping receivers have asked for, in the current two-second period and in the
+    /// one before. The member postpones a snapshot that would delete the entries after them.
     private var positions: (current: LogIndex?, earlier: LogIndex?)
     private var periodEnd: MonotonicTime = .zero
 
@@ -14,7 +15,8 @@ struct LogShipper: Sendable {
 
     init(decisions: SkipDecisions) { self.decisions = decisions }
 
-    /// Whether compacting the log from `base` through `snapshot` would delete entries that a receiver still needs.
+    /// Whether compacting the log from `base` through `snapshot` would delete entries that a log-shipping receiver is
+    /// still reading.
     func needsLog(before snapshot: LogIndex, base: LogIndex) -> Bool {
         func isNeeded(_ position: LogIndex?) -> Bool {
             position.map { $0 >= base && $0 < snapshot } ?? false
@@ -66,8 +68,8 @@ struct LogShipper: Sendable {
         }
     }
 
-    /// Finds the newest snapshot at or before `wanted` whose following log still exists, or else the
-    /// oldest such snapshot.
+    /// Finds the newest snapshot at or before `wanted`, among those after which the member still has the log. If all of
+    /// those are later, it finds the oldest of them.
     /// - Parameter initial: The snapshot at index zero, if the log may still begin there.
     static func snapshot(notAfter wanted: LogIndex, base: LogIndex, initial: [UInt8]?)
         -> ShippingWork
@@ -88,7 +90,7 @@ struct LogShipper: Sendable {
 }
 
 extension Member {
-    /// Handles a receiver's request for log entries or a snapshot.
+    /// Handles a log-shipping request for entries or a snapshot, from a receiver outside the cluster such as a standby.
     /// - Parameter initialState: Returns the encoded state before the first entry. See ``Applier/initialState(_:at:)``.
     package mutating func ship(
         _ request: ShippingRequest, at now: Moment, initialState: (Origin) -> [UInt8]?
@@ -128,7 +130,7 @@ extension Applier where Machine: ~Copyable {
             && (Machine._tiering != nil || Machine.Capture.self == Machine.self)
     }
 
-    /// The sessions and the state machine before the first entry, as a snapshot would have them.
+    /// Returns the session table and the state machine as they are before the first entry, encoded as in a snapshot.
     package static func initialState(_ environment: Machine.Environment, at origin: Origin)
         -> [UInt8]?
     {

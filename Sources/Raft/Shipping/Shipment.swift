@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A receiver's request for a member's log entries or snapshot. See <doc:LogShipping>.
+/// A request for a member's log entries or snapshot, from a receiver outside the cluster such as a standby or an
+/// archive. See <doc:LogShipping>.
 public enum ShippingRequest: Sendable, Hashable {
-    /// At most `count` bytes of the stream of applied entries, from the position of a ``ShipmentDecoder``.
+    /// Asks for at most `count` bytes of the encoded stream of applied entries. Pass the ``ShipmentDecoder/index`` and
+    /// the ``ShipmentDecoder/offset`` of your decoder as `after` and `offset`.
     case entries(after: LogIndex, offset: Int, count: Int)
     /// The newest usable snapshot at or before an index, or the oldest usable one if there is none.
     ///
@@ -16,8 +18,9 @@ public struct Shipment: Sendable, Hashable {
     public let index: LogIndex
     /// In an answer with entries, the requested part of the encoded stream of entries.
     ///
-    /// The snapshot at index zero is the initial state. It has no file, so its bytes are here. Read any other
-    /// snapshot with ``RaftNode/readSnapshot(at:from:count:completion:)``.
+    /// In an answer with a snapshot, it is empty unless the snapshot's index is zero. That snapshot is the initial
+    /// state and has no file, so its bytes are here. Read any other snapshot with
+    /// ``RaftNode/readSnapshot(at:from:count:completion:)``.
     public let bytes: [UInt8]
 
     /// Creates a shipment that has arrived over your own connection.
@@ -26,22 +29,23 @@ public struct Shipment: Sendable, Hashable {
 
 /// The reason why a member cannot answer a ``ShippingRequest``.
 public enum ShippingError: Error, Sendable, Hashable {
-    /// The member no longer has the entries. Ask another member, or start over from a snapshot.
+    /// The member has compacted the requested entries. Ask another member, or start over from a snapshot.
     case compacted
     /// The member is starting or stopping, or could not read its files. Try again.
     case unavailable
 }
 
-/// How a driver answers a ``ShippingRequest``.
+/// What the code that performs a member's I/O, a node or the simulator, must do to answer a ``ShippingRequest``.
 package enum ShippingWork: Sendable {
     package typealias Answer = Result<Shipment, ShippingError>
 
     case done(Answer)
-    /// Run the job on the reader thread, like a read for a backup, and pass its result to the closure to get the answer.
+    /// The answer needs a disk read. Run the job on the reader thread, like a read for a backup, and pass its result to
+    /// the closure, which returns the answer.
     case read(LogReader.SnapshotJob, @Sendable ([UInt8]?) -> Answer)
 }
 
-/// The part of the stream of entries that a receiver has asked for.
+/// The byte range of the encoded stream of entries that a log-shipping request asks for.
 package struct ShipmentRange: Sendable {
     let offset: Int
     let count: Int
@@ -68,11 +72,11 @@ package struct ShipmentRange: Sendable {
 /// The work of the reader thread for log shipping.
 package enum ShippingJob: Sendable {
     case entries(LogReadJob, ShipmentRange)
-    /// Reads entries from the retained segments. The result is empty if the entries are gone, and otherwise a zero byte
-    /// and the encoded entries.
+    /// Reads entries from the segments that are retained for log holds. The result is empty if the entries have been
+    /// deleted. Otherwise it is a zero byte followed by the encoded entries.
     case retainedEntries(after: LogIndex, ShipmentRange)
-    /// Lists the snapshots. The result is the index after which the member has every entry, followed by the snapshot
-    /// indexes, newest first.
+    /// Lists the member's snapshots, including the retained ones. The result starts with the index after which the
+    /// member still has every log entry. The snapshot indexes follow, newest first.
     case listSnapshots(base: LogIndex)
     /// Writes a standby's snapshot from the parts of the source cluster's snapshot that are in the log.
     case install(CompletedCopy, Origin, LogMap)

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Keeps a long entry from one shipment to the next, so that it is not read from disk again for each of its parts.
+/// Caches a large entry between log-shipping requests, so that it is not read from disk again for each of its parts.
 struct ShipmentReader: Sendable {
-    /// An applied entry of which a receiver has not asked for the last part yet.
+    /// A large entry that is being shipped in parts, and whose last part has not been requested yet.
     private var unfinished: LogEntry?
 
-    /// Returns a part of the stream of shipped entries.
+    /// Returns the requested byte range of the encoded stream of shipped entries, which begins with the entry at
+    /// `first`.
     /// - Parameter read: Reads the entries from `first` on.
     mutating func encode(
         _ range: ShipmentRange, from first: LogIndex, read: () throws(RaftError) -> [LogEntry]
@@ -18,6 +19,6 @@ struct ShipmentReader: Sendable {
         return range.encode(entries)
     }
 
-    /// Frees the entry, whose receiver may have gone.
+    /// Frees the cached entry, because the log-shipping receiver that was reading it may never ask for the rest.
     mutating func releaseEntry() { unfinished = nil }
 }

@@ -12,9 +12,10 @@
 /// | 4 | the CRC32C of the items above |
 /// | … | the ``LogEntry``, which has its own checksum |
 public struct ShippedEntry: Sendable, Equatable {
-    /// The entry, unchanged.
+    /// The log entry, exactly as it is in the source cluster's log.
     public let entry: LogEntry
-    /// The offsets of the entry's commands that the source has skipped, and that must not be executed.
+    /// The offsets of the entry's commands that the source cluster has skipped because they crashed its members. They
+    /// must not be executed.
     public var skipped: [UInt32]
 
     /// Creates a value from an entry and the offsets of its skipped commands.
@@ -23,10 +24,11 @@ public struct ShippedEntry: Sendable, Equatable {
         self.skipped = skipped
     }
 
-    /// Whether the source became a standby with this entry. Its later entries belong to another history.
+    /// Whether the source cluster itself became a standby with this entry. Its later entries do not continue this
+    /// sequence of commands, because its state is then replaced by another cluster's.
     public var endsHistory: Bool { entry.standbyAction == .stop }
 
-    /// The earlier command that this entry decides to skip, if any.
+    /// If this entry records the decision to skip an earlier command that crashed members, that command's position.
     public var skipDecision: CommandPosition? { entry.skippedCommand }
 
     /// Calls `body` with the offset and the bytes of each command, including duplicates and skipped commands.
@@ -60,7 +62,7 @@ public struct ShippedEntry: Sendable, Equatable {
         return ShippedEntry(shorter, skipped: skipped.filter { $0 < offset })
     }
 
-    /// Appends the entry to a stream.
+    /// Appends the encoded entry to a stream of shipped entries, which a ``ShipmentDecoder`` can decode.
     public func write(to writer: inout ByteWriter) {
         writer.write(raw: header)
         writer.write(raw: entry.bytes)
@@ -80,15 +82,15 @@ public struct ShippedEntry: Sendable, Equatable {
 
 /// Decodes a stream of ``ShippedEntry`` values that arrives in parts, and verifies their checksums and their order.
 public struct ShipmentDecoder: Sendable {
-    /// The index of the last entry that has arrived completely.
+    /// The index of the last shipped entry that the decoder has received completely.
     public private(set) var index: LogIndex
-    /// The bytes of the next entry that have arrived so far.
+    /// The bytes received so far of the shipped entry after ``index``, which is incomplete.
     private(set) var partial: [UInt8] = []
 
     /// Creates a decoder for the entries after an index.
     public init(after index: LogIndex) { self.index = index }
 
-    /// The number of bytes of the next entry that have arrived.
+    /// The number of bytes that the decoder has received of the shipped entry after ``index``.
     public var offset: Int { partial.count }
 
     /// Takes the next part of the stream, and returns the entries that it completes.

@@ -13,9 +13,10 @@ public struct ShippedState<Machine: StateMachine & ~Copyable>: ~Copyable {
     public var index: LogIndex { last.index }
     /// The cluster time of the last applied entry.
     public var time: ClusterTime { applier.now }
-    /// The commands that this state has executed, although the source decided later to skip them.
+    /// The commands that were applied to this state, although a later entry shows that the source cluster skipped them
+    /// because they crashed its members.
     ///
-    /// To get the source's state, start again and add them to ``ShippedEntry/skipped``.
+    /// To get the source cluster's state, start again and add them to ``ShippedEntry/skipped``.
     public private(set) var lateSkips: [CommandPosition] = []
 
     /// Verifies and loads a snapshot.

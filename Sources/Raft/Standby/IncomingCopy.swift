@@ -53,7 +53,8 @@ struct IncomingCopy: Sendable {
 /// The source's headers are replaced, and the rest is unchanged.
 package struct CompletedCopy: Sendable {
     package let entries: ClosedRange<LogIndex>
-    /// The headers that replace the source's in the standby's snapshot: the session table's, and the ``StandbyState``.
+    /// The headers with which the standby's snapshot begins, in place of those of the source cluster's snapshot: the
+    /// session table's header and the ``StandbyState``.
     package let preamble: [UInt8]
     private let body: Range<Int>
     private var offset: Int = 0

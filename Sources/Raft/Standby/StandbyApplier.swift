@@ -17,7 +17,7 @@ final class StandbyApplier<Machine: StateMachine & ~Copyable> {
         (self.entry, self.holder, step) = (entry, holder, StandbyStep(entry))
     }
 
-    /// Starts to apply the entry of the group's own log.
+    /// Starts to apply an entry of this group's own log, as opposed to an entry of the source cluster that it follows.
     /// - Returns: nil if the entry is unfinished, so that the applier has to call ``proceed(_:)``.
     func begin(_ applier: inout Applier<Machine>, awaiting stream: StreamID?) throws(RaftError)
         -> Applied?
@@ -57,7 +57,8 @@ final class StandbyApplier<Machine: StateMachine & ~Copyable> {
         -> Applied?
     {
         guard holder.standby.isStandby else {
-            // This group is a primary. It applies the entry as a tick, because its own standbys will do the same.
+            // This group is a primary, not a standby. It applies the standby step as a tick, which only advances time,
+            // because any standbys that follow this group will do the same with the entry.
             holder.table.begin(.tick, at: entry.time)
             applier.machine.advance(to: entry.time)
             if step.action == .stop {
@@ -136,8 +137,8 @@ final class StandbyApplier<Machine: StateMachine & ~Copyable> {
     /// - Returns: Whether all entries that the standby step asks for are applied.
     private func applySlice(_ applier: inout Applier<Machine>) throws(RaftError) -> Bool {
         guard var source = holder.standby.source, let step else { return true }
-        // Stop recording which command is running, so that a crash is not attributed to a command. The standby then
-        // never decides to skip one.
+        // Stop recording which command is running, so that a crash is not attributed to one of the source cluster's
+        // commands. The standby then never decides on its own to skip one, which would make its state differ.
         let (cursor, records): (CommandCursor?, Bool) = (
             applier.cursor.take(), exchange(&applier.recordsCommands, with: false)
         )
@@ -164,7 +165,8 @@ final class StandbyApplier<Machine: StateMachine & ~Copyable> {
                 try applier.execute(next.entry, awaiting: StreamID(rawValue: 0), next.precautions)
                     != nil
             else { return false }
-            // Charge every entry a base cost, because even one without commands can expire many keys.
+            // Charge every entry a base cost against this slice's work budget, because even an entry without commands
+            // can expire many keys.
             steps -= 16 + next.entry.bytes.count / 128
             if holder.hasTime?() == false { break }
         }

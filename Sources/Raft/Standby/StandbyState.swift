@@ -8,9 +8,11 @@ public struct StandbyState: Sendable {
     public internal(set) var note: [UInt8] = []
     /// Whether the group is a standby, which follows another cluster and rejects commands.
     public internal(set) var isStandby: Bool = false
-    /// Where the source cluster's stream of entries continues; `nil` until a copy of its snapshot is complete.
+    /// The position in the source cluster's stream of entries from which the standby needs the next bytes; `nil` until
+    /// a copy of the source's snapshot is complete.
     public private(set) var position: ShipmentDecoder?
-    /// Whether the source cluster's last entry has arrived. See ``ShippedEntry/endsHistory``.
+    /// Whether the standby has received the entry with which the source cluster itself became a standby, so that there
+    /// is nothing more to follow. See ``ShippedEntry/endsHistory``.
     public private(set) var hasEnded: Bool = false
     /// Why the standby cannot follow any further without a new copy of the source cluster's snapshot, if so.
     public internal(set) var failure: String?
@@ -103,8 +105,8 @@ public struct StandbyState: Sendable {
     }
 }
 
-/// The source cluster's applied position, and the other state that its applier holds besides the
-/// sessions and the state machine.
+/// How far a standby has applied the source cluster's log, with the rest of the source's replicated state at that index
+/// except for the sessions and the state machine.
 struct SourceCursor: Sendable {
     var index: LogIndex
     var time: ClusterTime

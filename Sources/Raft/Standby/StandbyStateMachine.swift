@@ -42,7 +42,8 @@ extension StandbyStateMachine where Self: ~Copyable {
 }
 
 extension StateMachine where Self: ~Copyable {
-    /// Returns `nil`, so a standby rejects all commands and has no state of its own.
+    /// The default for a state machine that is not a ``StandbyStateMachine``: `nil`. As a standby, it rejects all
+    /// commands and keeps no state besides the source cluster's.
     public static var _standby: _StandbySupport<Self>? { nil }
 }
 

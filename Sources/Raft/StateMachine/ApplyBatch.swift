@@ -22,7 +22,7 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     @usableFromInline var begun: CommandHead?
 
     @usableFromInline var kept: [AppliedCommand<Output>]
-    /// The sequence number of the last command whose outcome was kept for a waiting caller.
+    /// The sequence number of the last command whose outcome was stored in `kept`, because a caller waits for it.
     @usableFromInline var lastKept: UInt64?
     /// The sequence number of this member's last record in the entry that belongs to a large command; 0 if there is none.
     private var lastPart: UInt64 = 0
@@ -46,8 +46,8 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     private var untimedEnd: Int
     /// This member's command stream, whose outcomes are kept for its waiting callers; nil to keep all outcomes.
     private let awaitedStream: StreamID?
-    /// The command stream whose outputs are passed to `finish`; nil for all streams, as while
-    /// executed commands are recorded.
+    /// The member stream whose commands have `isAwaited` set, so that the state machine reports their outputs. It is
+    /// nil if all outputs are needed, for example while executed commands are recorded.
     private var finishedStream: StreamID?
     /// The commands executed so far; nil unless ``startRecording(_:)`` was called.
     private(set) var recorded: RecordedEntry?
@@ -59,7 +59,8 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     var cursor: CommandCursor?
     /// The commands to skip in this entry. Nil unless a member has crashed at this entry.
     private(set) var precautions: Precautions?
-    /// The command at which ``next()`` has paused because the group decided to skip it after crashes.
+    /// The command at which ``next()`` has paused, because the group has decided to skip it after it crashed members.
+    /// The applier handles the skip, and then resumes the batch.
     var skipped: CommandHead?
 
     /// Creates a batch from an entry, starting with no open sessions.
@@ -102,7 +103,8 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     /// True if all commands are complete, or if one has failed to decode.
     var isFinished: Bool { failure != nil || remaining == 0 && begun == nil }
 
-    /// The sequence number of the last awaited record that has been applied, if any.
+    /// The sequence number of the last applied command, or part of a large command, that this member is waiting for;
+    /// nil if there is none.
     var lastSequence: UInt64? { lastPart == 0 ? lastKept : max(lastKept ?? 0, lastPart) }
 
     /// The offset within the entry of the command that has begun and not finished, if any.
@@ -187,7 +189,8 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
         command.largeCommand == 0 ? reader.sub(command.payload) : sessions.payload(ofLarge: command)
     }
 
-    /// The same as ``payload(of:)``. It is mutating because a caller in another module would otherwise copy the whole batch.
+    /// The same as ``payload(of:)``. It is `mutating` only so that the batch is passed by reference: a caller in
+    /// another module would otherwise copy the whole batch.
     @usableFromInline @inline(never)
     mutating func payloadInPlace(of command: CommandHead) -> ByteReader {
         command.largeCommand == 0 ? reader.sub(command.payload) : sessions.payload(ofLarge: command)
@@ -324,8 +327,8 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     /// Passes over a record for which no caller waits: a part of a large command, a command that its member sent twice,
     /// or one that comes from an earlier incarnation of that member.
     private mutating func refuse(_ command: CommandHead) {
-        // Report the dropped command only to a caller that asks for the outcomes of all members'
-        // commands, because it expects one for every command.
+        // Report an outcome for the dropped record only if the batch keeps the outcomes of all members' commands,
+        // because its user then expects one for every record.
         if awaitedStream == nil { keep(.refused(.outcomeUnknown), of: command) }
     }
 

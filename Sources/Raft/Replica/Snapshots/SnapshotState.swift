@@ -6,7 +6,8 @@ struct SnapshotState: Sendable {
     var sender: SnapshotSender
     var receiver = SnapshotReceiver()
     var lending: LendingLimit = LendingLimit()
-    /// The last entry for which the member has asked for a snapshot, because it could not apply it.
+    /// The last entry that the member could not apply because it has lost a value that the entry needs, and the
+    /// progress of its request for a snapshot that covers that entry.
     var stall: Stall?
     /// The disk space that a member with value files needs to compact them, besides a snapshot.
     /// See ``ValueSpace/Reserve``.
@@ -17,8 +18,8 @@ struct SnapshotState: Sendable {
     /// The disk space that the log must leave free.
     var reserve: Int { local.nextSizeBound + valueReserve + sharedReserve }
 
-    /// Returns the entry that the member cannot apply and needs a snapshot for; nil if there is
-    /// none, or it has been applied.
+    /// Returns the entry that the member cannot apply because it has lost a value, so that it needs a snapshot. Returns
+    /// nil if there is no such entry after `applied`.
     func stall(after applied: LogIndex) -> Stall? {
         stall.flatMap { $0.index > applied ? $0 : nil }
     }

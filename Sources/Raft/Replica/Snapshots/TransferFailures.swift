@@ -2,7 +2,8 @@
 
 /// Counts the snapshot transfers that a running follower could not store, and spaces out the next attempts.
 ///
-/// The usual cause is a full disk. One failure is not enough to tell, because a follower also starts over after a restart.
+/// The usual cause is a full disk. The leader sees only that the follower starts the transfer over, which also happens
+/// after a restart. So it delays transfers only from the second failure on.
 struct TransferFailures: Sendable {
     private struct Record: Sendable {
         let follower: MemberID

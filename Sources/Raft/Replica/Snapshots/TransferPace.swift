@@ -30,11 +30,13 @@ struct TransferPace: Sendable {
         window = 1
     }
 
-    /// The window and timeouts for the next snapshot transfer, if a follower responds again after its transfer timed out.
+    /// The window and timeouts for the next snapshot transfer, after this one was cancelled because the follower was
+    /// silent for too long. They apply once the follower responds again.
     var afterSilence: TransferPace {
         var next: TransferPace = self
         next.silenceLimit = min(Self.longest, silenceLimit * 2)
-        // A follower that has only restarted must not wait long for its first part.
+        // Slow down only from the second cancelled transfer on. After the first, the follower may just have restarted,
+        // and must not wait long for its first snapshot part.
         if silenceLimit > TransferPace().silenceLimit {
             (next.window, next.timeout) = (1, silenceLimit)
         }

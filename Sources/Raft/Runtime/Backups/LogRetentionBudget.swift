@@ -16,7 +16,8 @@ public final class LogRetentionBudget: Sendable {
     /// One node's use of the disk. The dictionary of usages is only looked up and aggregated, so
     /// its order does not matter.
     private struct Usage: Sendable {
-        /// The size of the node's retained log files. `reserveBytes` is the disk space that they must leave free.
+        /// The size of the node's retained log files. `reserveBytes` is the free disk space that the node needs for
+        /// itself, which those files must not take.
         var byteCount: Int = 0
         var reserveBytes: Int = 0
         /// The disk space that the node needs for its next snapshot and its log.

@@ -52,11 +52,11 @@ extension RaftNode where Machine: ~Copyable {
         try await read(.stale) { [lane] _ in lane.applier.standby }
     }
 
-    /// Appends a change of the standby state to the log, if this member leads and no other change
-    /// has followed the state from which you derived it.
+    /// Appends a step, which is a change of the standby state, to the log.
     ///
-    /// Otherwise nothing happens, so you can repeat the call. The state's step count rises when a step is applied.
-    /// All members must run release 0.3.0 or later.
+    /// Nothing happens unless this member leads and no other step has been appended since the state from which you
+    /// derived this one. So you can repeat the call. ``StandbyState/stepCount`` rises when a step is applied. All
+    /// members must run release 0.3.0 or later.
     /// - Parameters:
     ///   - step: The change of the standby state.
     ///   - stepCount: The ``StandbyState/stepCount`` of the state from which you derived the step.

@@ -83,8 +83,8 @@ struct CrashFileOwner: Sendable {
 
     init(_ fileSystem: any FileSystem) { self.fileSystem = fileSystem }
 
-    /// Opens the crash file as early in startup as possible, but does not create it in a data
-    /// directory that the member may yet refuse.
+    /// Opens the crash file as early in startup as possible, given the log job that has just finished. A missing file
+    /// is created only after recovery, because until then the member may still reject the data directory as unusable.
     mutating func open(after done: LogWriter.Done) -> (CrashHistory, CrashRecorder?)? {
         guard !hasOpened else { return nil }
         if case .loaded(let founding, _) = done {

@@ -13,7 +13,7 @@ public final class Durable<Machine: DurableStateMachine>: StateMachine {
     public typealias Environment = Machine.Environment
 
     private let store: DurableStore<Machine>
-    /// The snapshot in progress: the source of its parts, and its header until the header is written.
+    /// The snapshot in progress: the closure that returns its next part, and its header, which is nil once written.
     private var snapshot: (nextPart: SnapshotParts, header: ExecutionCount?)?
 
     /// The wrapped state machine, for reading.
@@ -180,7 +180,7 @@ public final class Durable<Machine: DurableStateMachine>: StateMachine {
         return writer
     }
 
-    /// Writes a whole snapshot.
+    /// Writes the whole snapshot that ``capture()`` has returned.
     public static func write(_ capture: ByteWriter, to writer: inout ByteWriter) {
         writer.write(raw: capture.bytes)
     }

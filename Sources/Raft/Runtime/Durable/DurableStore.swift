@@ -69,7 +69,8 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
         var header: DurableHeader = DurableHeader(
             executed: executed, cluster: location.cluster, index: index,
             repliesAfter: executed.count)
-        // A snapshot may bring the metadata of the member that took it. Mark that member's stored replies for deletion.
+        // Files that were restored from a snapshot may contain the metadata of the member that took the snapshot. Mark
+        // the replies which that member cached there for deletion.
         if let other = DurableHeader(try machine.metadata(for: 0)) {
             (header.oldestKey, header.firstKey, header.nextKey) = (
                 other.oldestKey, other.nextKey, other.nextKey
@@ -124,7 +125,8 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
         replyBytes += reply?.count ?? 0
     }
 
-    /// Counts a command that the state already reflects, and returns its stored reply.
+    /// Replays a command that the state machine committed before a restart: counts it as executed without applying it
+    /// again, and returns its stored reply.
     func replay(_ command: CommandHead, _ context: ApplyContext) -> [UInt8]? {
         executed.add(context)
         guard command.keepsOutput else { return nil }
@@ -145,8 +147,8 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
         self.index = index
         guard index == replayEnd else { return }
         replayEnd = nil
-        // After the replay, the log and the files must agree on the executed commands. They differ
-        // if, for example, the group has decided to skip a command that the files reflect.
+        // After the replay, the commands counted from the log must match those that the state machine's files record.
+        // They differ if, for example, the group has decided to skip a command that the files already reflect.
         if executed != journal?.header.executed { noteMismatch() }
     }
 

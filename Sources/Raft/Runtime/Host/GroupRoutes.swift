@@ -5,9 +5,10 @@ struct GroupRoutes {
     struct Route {
         let member: MemberID
         let host: MemberID
-        /// False for a member that the configuration does not list, but that must be answered.
+        /// Whether the group's configuration lists the member. An unlisted member has a route only so that its messages
+        /// can be answered.
         var isListed: Bool
-        /// False until the member is heard from, and again after it says that it has stopped.
+        /// False until a message from the member arrives, and again after the member reports that it has stopped.
         var isRunning = false
     }
 

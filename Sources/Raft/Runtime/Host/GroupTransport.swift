@@ -16,7 +16,8 @@ package final class GroupTransport: Transport, TurnTaker {
     }
 
     private struct State {
-        /// This member and its event handler; nil unless the transport is running.
+        /// The local member's identity, and the closure that delivers transport events to its node; nil unless the
+        /// transport is running.
         var node: (own: Introduction, deliver: @Sendable ([TransportEvent]) -> Void)?
         var routes = GroupRoutes()
         /// The bytes of frames delivered since the node's last event-loop iteration began.
@@ -152,8 +153,8 @@ package final class GroupTransport: Transport, TurnTaker {
         return events
     }
 
-    /// Returns the event that reports a refused peer or message, unless the same text or too many
-    /// others have been reported.
+    /// Returns the event that reports a refused peer or message. Returns no event if the same text has already been
+    /// reported, or if the limit on the number of reports is reached.
     private static func refusal(
         of member: MemberID, _ text: String, _ state: inout State
     ) -> [TransportEvent] {

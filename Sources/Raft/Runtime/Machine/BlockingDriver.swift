@@ -40,10 +40,10 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
         }
     }
 
-    /// Wraps a read so that it does not start once it is cancelled or overdue.
+    /// Wraps a read so that it does not start once it is cancelled or past its deadline.
     ///
-    /// The replica checks this only until it reports the read as readable. The read may then still
-    /// wait for the thread.
+    /// The replica checks for that only until it has confirmed the read's consistency. The read may then still have to
+    /// wait for the state machine's thread.
     static func limit(_ reader: Node.Reader, for caller: Node.Patience, timeout: MonotonicTime)
         -> Node.Reader
     {
@@ -125,8 +125,8 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
     private func rejectState(of node: Node) {
         let finding: String =
             "the state machine's files reflect entry \(summary.visibleIndex), but the cluster has committed only \(summary.index)"
-        // A follower may only have heard from an outdated leader, so it rebuilds its state instead
-        // of stopping.
+        // A follower's commit index may be too low only because it has heard from an outdated leader. So a follower
+        // rebuilds its state, and only a leader stops.
         guard node.member.replica?.core.role == .leader else {
             return node.member.couldNotApply(RaftError(.logDamaged, finding))
         }
@@ -183,16 +183,16 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
             entries: entries, stream: stream, snapshotIndex: snapshotIndex,
             recordsCommands: historyStart != nil,
             recorder: node.containment.recorder, notify: node.observers.notify)
-        // Report the wait for the state machine's thread, so that a leader notices if its state
-        // machine hangs while those of the other members go on.
+        // Tell the health monitor that applying now waits for the state machine's thread, so that a leader notices if
+        // its own state machine hangs while those of the other members go on.
         node.member.replica?.awaitValues(at: start)
         run(for: node) { [thread] in
             thread.apply(batch)
         } then: { [self] steps in
             let now: Moment = node.moment
             node.member.replica?.measureApplying(Interval(nanoseconds: 0), at: now)
-            // Time spent applying counts toward the next snapshot, which keeps a restart short. A
-            // durable state machine needs no snapshot for that.
+            // Enough time spent applying triggers the next snapshot, which keeps the replay after a restart short. A
+            // durable state machine restarts from its own files, so its time is not counted.
             if Machine._durable == nil {
                 node.member.replica?.hasApplied(for: now.monotonic - start.monotonic)
             }

@@ -22,8 +22,8 @@ final class HeartbeatRepeater: Sendable {
 
     private static let all: Mutex<(nodes: [HeartbeatRepeater], hasThread: Bool)> = Mutex(
         ([], false))
-    /// For how long heartbeats are repeated during a slow command. The member then counts as hung,
-    /// and another one may take over.
+    /// For how long heartbeats are repeated while a slow command blocks the event loop. After that the member counts as
+    /// hung, and another member may become leader.
     private static var maximumNanoseconds: UInt64 { 5_000_000_000 }
 
     init(_ transport: any Transport, interval: Interval) {

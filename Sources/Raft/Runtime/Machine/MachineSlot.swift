@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Holds a node's applier, which exists only while a state is loaded. Generic code would be slow with an optional.
+/// Holds a node's ``Applier``, which exists only while a state machine is loaded. It uses a pointer and a flag, because
+/// an optional would be slow in generic code.
 @safe final class MachineSlot<Machine: StateMachine & ~Copyable>: @unchecked Sendable {
     private let storage: UnsafeMutablePointer<Applier<Machine>> = .allocate(capacity: 1)
     private(set) var isEmpty: Bool = true

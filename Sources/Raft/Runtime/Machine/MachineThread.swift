@@ -61,7 +61,7 @@ final class MachineThread<Machine: StateMachine & ~Copyable>: @unchecked Sendabl
     /// compute a checksum.
     private var checksums: StateMarks?
     private var failure: RaftError?
-    /// The state's hash, as of its last change.
+    /// The hash of the replicated state, cached when the state last changed.
     private var stateHash: UInt64?
 
     /// The time budget of one job on the state machine's thread. A batch then ends with the current
@@ -204,8 +204,9 @@ final class MachineThread<Machine: StateMachine & ~Copyable>: @unchecked Sendabl
             for (entry, precautions) in batch.entries {
                 guard let step = try apply(entry, precautions, of: batch) else { return [] }
                 steps.append(step)
-                // End the batch after an entry at which a member has crashed. If committing the state machine's
-                // transaction caused that crash, a repeat is then attributed to the same entry.
+                // End the batch after an entry at which a member has crashed, so that the transaction commits right
+                // after it. If the commit caused that crash and crashes again, the new crash is attributed to the same
+                // entry.
                 if precautions != nil || SystemClock.monotonicNanoseconds() >= end { break }
             }
             try commit(batch)

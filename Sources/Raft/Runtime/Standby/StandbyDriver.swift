@@ -4,10 +4,10 @@
 /// or receiving entries.
 struct StandbyDriver {
     let source: any ShippingSource
-    /// The source cluster's snapshot that this driver is copying.
+    /// The source cluster's snapshot that this ``StandbyDriver`` is copying.
     ///
-    /// A driver never continues another driver's copy, because that driver's source may have had
-    /// different bytes.
+    /// A new driver, such as a new leader's, starts the copy over. The earlier driver may have read from another member
+    /// of the source cluster, whose snapshot file may have different bytes.
     var snapshot: Shipment?
 
     private static var partBytes: Int { 1 << 20 }

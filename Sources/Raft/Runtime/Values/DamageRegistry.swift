@@ -28,8 +28,8 @@ final class DamageRegistry: Sendable {
         var patchBytes: Int = 0
         /// The value files in which a repaired value could not be written.
         var unwritableFiles: [UInt32] = []
-        /// The latest damaged values that the state machine no longer refers to, each with the
-        /// applied index at the start of the search that found so.
+        /// The most recent damaged values that need no repair, because a search of the state found no reference to
+        /// them. Each has the applied index at which that search began.
         var obsolete: Queue<(address: ValueAddress, index: LogIndex)> = Queue()
     }
 

@@ -9,8 +9,8 @@ package struct LoadQueue: Sendable {
     /// The number of urgent value loads that have started since the last non-urgent one.
     private var streak: Int = 0
 
-    /// The most urgent value loads in a row while others wait. Every fourth load may be a
-    /// non-urgent one, so that clients' reads cannot starve.
+    /// The maximum number of urgent value loads, which block applying, that start in a row while other loads wait. So
+    /// every fourth load may be a non-urgent one, and clients' reads cannot starve.
     private static var longestStreak: Int { 3 }
 
     package init() {}

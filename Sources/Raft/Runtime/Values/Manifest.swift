@@ -65,8 +65,9 @@ final class Manifest: Sendable {
     /// The checksum at the end of the full snapshot, which has the values filled in.
     let checksum: UInt32
     private let blocks: [Block]
-    /// The offsets at which each block starts, and the last one ends: in the file, in the local
-    /// view and in the content view.
+    /// The start offset of each block, followed by the end of the last. Each is given three ways: in the file, in the
+    /// snapshot with value addresses (the local view), and in the snapshot with the values filled in (the content
+    /// view).
     private let starts: [Start]
     private let file: FileHandle
     private let path: String

@@ -106,7 +106,8 @@ package final class ValueDirectory: Sendable {
             for number in numbers {
                 let count: Int = state.pins[number, default: 0] + change
                 state.pins[number] = count == 0 ? nil : count
-                // The value file may be missing from the directory, but its number must not be given to a new file.
+                // A manifest may refer to a value file that is missing from the directory. Its number must still not be
+                // given to a new file.
                 state.nextNumber = max(state.nextNumber, number &+ 1)
             }
         }
