@@ -8,9 +8,9 @@ final class CallTimeouts: GroupPart {
 
     /// How a caller gives up a call that takes too long.
     enum Impatience {
-        /// Sets a deadline with the call.
+        /// The caller passes this timeout with the call, and the member ends the call when it expires.
         case deadline(Interval)
-        /// Cancels the call after this time.
+        /// The caller cancels the call after this time.
         case withdrawal(Interval)
     }
 

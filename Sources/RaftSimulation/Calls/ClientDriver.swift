@@ -2,7 +2,8 @@
 
 internal import Raft
 
-/// Owns the clients of a group: those that call members directly, and the "users", which connect to its servers.
+/// Owns the simulated clients of a group: those that call members directly, and the "users", which connect to the
+/// servers that the workload runs in front of the members.
 final class ClientDriver: GroupPart {
     private(set) var all: [SimulatedClient] = []
     private(set) var acknowledgedByUsers: Int = 0

@@ -8,7 +8,8 @@ final class MembershipCalls: GroupPart {
 
     /// Asks a member for a membership change, and returns whether the change was started.
     /// - Parameters:
-    ///   - count: The number of members to add, if there are enough spares.
+    ///   - count: The number of members to add. It is limited by the spares: simulated members that have not been added
+    ///     to the group yet.
     ///   - isLearning: Whether to add them as learners.
     ///   - removed: The members to remove.
     ///   - turned: The learners to promote and the voters to demote.
@@ -112,8 +113,8 @@ final class MembershipCalls: GroupPart {
         if configuration.change?.isJoint == true { mark(.votersReplaced) }
     }
 
-    /// Registers the new members of an additional Raft group. Their hosts' processes create their
-    /// directories and start them.
+    /// Registers the members that were added to a hosted group, an additional Raft group that runs in the same host
+    /// processes as the primary one. Those processes create the new members' directories and start them.
     private func admitToHostedGroup(at origin: Origin) {
         for peer in origin.members where !ids.contains(peer.id) {
             guard let host = world.hosts.first(where: { "\($0.id)" == peer.address }) else {

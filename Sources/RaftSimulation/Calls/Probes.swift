@@ -2,9 +2,11 @@
 
 internal import Raft
 
-/// Reads from members that may be out of date: deposed leaders, their followers, and members that have just started.
+/// Sends test reads to members that may be out of date: deposed leaders, their followers, and members that have just
+/// started.
 ///
-/// Clients soon leave such members, but a broken read rule shows there. Only the checkers see the replies.
+/// Clients soon leave such members, but those are where a bug in the read protocol would return stale data. Only the
+/// checkers see the replies.
 final class Probes: GroupPart {
     /// Schedules reads on the other members after an election, while they may not know of the new term yet.
     func probeOthers(than newest: SimulatedMember) {

@@ -53,7 +53,8 @@ extension CaseShrinker {
         }
     }
 
-    /// Lowers the call limit per client, which takes few runs, and then omits individual calls below that limit.
+    /// Shrinks the number of client calls. It first lowers the call limit per client, which takes few simulation runs,
+    /// and then omits individual calls below that limit.
     mutating func dropCalls() {
         let limit = min(smallest.profile.clients.callLimit, report.callsMade)
         if limit < smallest.profile.clients.callLimit {

@@ -9,7 +9,7 @@ internal import Raft
 struct CaseShrinker {
     /// The smallest failing case found so far.
     private(set) var smallest: SimulationCase
-    /// The report from running `smallest`.
+    /// The simulation report of the smallest failing case found so far.
     private(set) var report: SimulationReport
     /// The number of candidate cases that the shrinker has simulated.
     private(set) var runs = 0

@@ -87,8 +87,8 @@ public struct NamedProfile: Sendable {
         profile.duration = .seconds(20)
         profile.member.segmentBytes = min(profile.member.segmentBytes, 8 << 10)
         profile.options.snapshotLogBytes = min(profile.options.snapshotLogBytes, 16 << 10)
-        // Allow no destructive faults: the directed fault sequences that end the run need members
-        // that have lost no data.
+        // Allow no faults that destroy data: the scripted rounds of damage and repair at the end of the run need
+        // members that have lost none.
         profile.faults.budget = .none
         profile.faults.rates.removeAll { [.membership, .kill, .powerCut].contains($0.kind) }
         profile.faults.rates += [

@@ -81,10 +81,10 @@ extension SimulatedCluster where Machine: ~Copyable {
             expected: "removed members exit")
     }
 
-    /// Damages a member's disk, restarts the member, and requires that the others repair it.
+    /// Damages a member's disk, restarts the member, and requires that the other members repair it.
     ///
-    /// No client writes any more, so the repair is their only reason to take a new snapshot.
-    /// Sometimes the leader's newest snapshot is damaged too.
+    /// The clients have stopped writing, so only the repair can make the other members take a new snapshot. Sometimes
+    /// the leader's newest snapshot is damaged too.
     private func demandRepair(of members: [SimulatedMember], within time: Interval) {
         var random = SplitMix64(seed: seed).split("repair")
         guard failure == nil, random.next(below: 2) == 0, let victim = random.pick(members),
@@ -110,7 +110,7 @@ extension SimulatedCluster where Machine: ~Copyable {
         demand("a damaged member is mended though nobody writes", of: others, time)
     }
 
-    /// Requires that the servers owe no replies, even to clients that have disconnected.
+    /// Requires that the workload's servers have answered every request, even those of clients that have disconnected.
     ///
     /// The checker of the clients' history then inspects the state of one member of the idle cluster.
     private func demandIdleness(of core: [SimulatedMember]) {
@@ -160,7 +160,8 @@ extension SimulatedCluster where Machine: ~Copyable {
         return core.sorted { $0.id < $1.id }
     }
 
-    /// Whether the members are a quorum in the committed configuration, and in any that a pending change may lead to.
+    /// Whether the given members form a quorum in the committed configuration, and in any configuration that a pending
+    /// membership change may lead to.
     private func decides(_ core: [SimulatedMember]) -> Bool {
         let ids = core.map(\.id)
         return group.checks.logs.decides(ids)
@@ -207,7 +208,8 @@ extension SimulatedCluster where Machine: ~Copyable {
     public var isConverged: Bool { isConverged(usableMembers) }
 
     private func isConverged(_ core: [SimulatedMember]) -> Bool {
-        // The leader need not be in `core`: it may be a member whose damage has not been detected yet.
+        // The leader need not be one of the healed members (`core`): it may be a member whose disk damage has not been
+        // detected yet.
         guard let leader = group.leader, let log = leader.replica?.core.log else { return false }
         let hash = machines.stateHash(leader.position)
         let core = staying(core)
@@ -218,7 +220,7 @@ extension SimulatedCluster where Machine: ~Copyable {
             }
     }
 
-    /// Whether a membership change is in progress that the members of `core` can complete.
+    /// Whether a membership change is in progress that the healed members (`core`) can complete by themselves.
     private func isChanging(_ leader: SimulatedMember, among core: [SimulatedMember]) -> Bool {
         guard let members = leader.replica?.core.configuration else { return false }
         guard let change = members.change else {
@@ -232,7 +234,8 @@ extension SimulatedCluster where Machine: ~Copyable {
 
     private func isFollowed(_ leader: SimulatedMember, by core: [SimulatedMember]) -> Bool {
         guard let term = leader.standing?.term else { return false }
-        // A member that is shutting down takes no more calls. One whose log has failed exits as soon as it learns of that.
+        // A member does not count as following if it is shutting down, because it takes no more calls, or if a write to
+        // its log has failed, because it exits as soon as it learns of that.
         return core.allSatisfy {
             $0.isServing && $0.logWriter?.failure == nil && $0.standing?.term == term
                 && $0.standing?.leader == leader.id
@@ -243,7 +246,8 @@ extension SimulatedCluster where Machine: ~Copyable {
     private func demandService(of core: [SimulatedMember], within time: Interval) {
         guard failure == nil else { return }
         let property = "a healed majority serves on each of its members"
-        // These reads are only for the checkers, so the run's report does not count them as client calls.
+        // Read from each member that has not been removed. The reads are only for the checkers, so the run's report
+        // does not count them as client calls.
         let core = staying(core)
         let lastStray: MonotonicTime = world.network.lastStrayArrival
         let expectsStrays: Bool = group.now < lastStray
@@ -269,7 +273,8 @@ extension SimulatedCluster where Machine: ~Copyable {
     /// Requires that the healed members keep their leader, whatever the members that are still broken send.
     private func demandPeace(of core: [SimulatedMember]) {
         let patience = group.profile.options.core.electionTimeoutMaximum * 4
-        // Wait for a host shutdown that began before healing. It may still be waiting for one of the host's replicas.
+        // A host process may have begun to shut down before the faults were healed, and may still be waiting for one of
+        // its replicas to stop. Let it finish first.
         let stopping: [HostProcess] = core.compactMap(\.host.process).filter(\.isStopping)
         if !stopping.isEmpty {
             cover(.lateShutdown)
@@ -282,7 +287,8 @@ extension SimulatedCluster where Machine: ~Copyable {
         let successorsTold = group.checks.logs.successorsTold
         run(for: patience)
         guard failure == nil else { return }
-        // Start again after a leadership transfer, whose request may have been delayed since before healing.
+        // Repeat this check if a leadership transfer has begun meanwhile. Its request may have been delayed since
+        // before the faults were healed.
         if group.checks.logs.successorsTold > successorsTold { return demandPeace(of: core) }
         // A request to remove a member may have been delayed since before healing, so only the
         // remaining members must follow the leader.
@@ -297,9 +303,10 @@ extension SimulatedCluster where Machine: ~Copyable {
             expected: "term \(term)")
     }
 
-    /// Waits for the next leader, if a leadership transfer has ended a term.
+    /// Waits for the next leader, if a leadership transfer has ended the given term.
     ///
-    /// A TimeoutNow or a transfer request from before healing can arrive seconds later, and is still valid in its term.
+    /// A TimeoutNow or a transfer request that was sent before the faults were healed can arrive seconds later, and is
+    /// still valid in its term.
     /// - Returns: Whether the caller should repeat its check. That happens at most once for each transfer.
     func awaitTransfer(from term: Term, among core: [SimulatedMember]) -> Bool {
         guard group.checks.logs.hasToldSuccessor(in: term),

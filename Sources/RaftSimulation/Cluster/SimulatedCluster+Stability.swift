@@ -5,7 +5,8 @@ internal import Raft
 // The checks of a settled cluster: timers fire, one bad link does not depose the leader, a leader
 // that hears no majority steps down, and a leadership transfer succeeds.
 extension SimulatedCluster where Machine: ~Copyable {
-    /// Runs all stability checks. `core` must hold all usable members, and they must have converged.
+    /// Runs all checks that a healed cluster stays stable. `core` must hold every member that has not lost its data,
+    /// and those members must have converged.
     func demandStability(of core: [SimulatedMember]) {
         demandTimers(of: core)
         demandTolerance(of: core)
@@ -46,9 +47,11 @@ extension SimulatedCluster where Machine: ~Copyable {
         }
     }
 
-    /// Requires that a member which does not hear the leader, while a majority does, cannot depose that leader.
+    /// Requires that a member which is cut off from the leader cannot depose it, as long as a majority still hears the
+    /// leader.
     ///
-    /// Neither its vote requests during the cut (dissertation §4.2.3) nor its term afterwards (§9.6) may do so.
+    /// Neither that member's vote requests while the link is cut (dissertation §4.2.3) nor its term after the link is
+    /// restored (§9.6) may end the leader's term.
     private func demandTolerance(of core: [SimulatedMember]) {
         var random = SplitMix64(seed: seed).split("bad link")
         guard failure == nil, let leader = group.leader, let term = leader.standing?.term,

@@ -5,7 +5,7 @@ struct ScriptTally: Sendable {
     private(set) var points: [(name: String, found: (count: Int, seeds: Int))]
     private var totals: [(name: String, count: Int)]
     private let features: [String]
-    /// For each pair of the script's optional features, the number of seeds that have exercised both.
+    /// For each pair of the scripted workload's optional features, the number of seeds that have exercised both.
     private var pairs: [[Int]]
 
     init(like result: ScriptResult) {

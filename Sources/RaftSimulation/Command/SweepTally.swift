@@ -7,7 +7,7 @@ struct SeedResult: Sendable {
     let report: SimulationReport
     /// The trace hash of a second run of the same seed, if it was repeated to check determinism.
     var repeatedHash: UInt64?
-    /// The CPU time of the first run, in nanoseconds.
+    /// The CPU time that simulating this seed took, in nanoseconds. It excludes a repeated run that checks determinism.
     let processorNanoseconds: UInt64
 
     /// The run's failure, or a determinism failure if a second run had a different trace hash.

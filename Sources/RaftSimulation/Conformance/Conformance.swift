@@ -85,9 +85,9 @@ private struct MachineExamination<Machine: StateMachine & ~Copyable> {
 
     private var deadline: ClusterTime? { machines.reference.applier.machine.nextDeadline }
 
-    /// Advances cluster time before the command batch with the given number.
+    /// Advances cluster time before command batch `number` out of `count`.
     ///
-    /// It also raises the machine version at even intervals, so that the run covers all supported versions.
+    /// It also raises the machine version at even intervals, so that the check covers all supported versions.
     mutating func pass(_ number: Int, of count: Int) {
         let known = Machine.machineVersions
         let span = Int(known.upperBound.rawValue - known.lowerBound.rawValue) + 1
@@ -100,7 +100,8 @@ private struct MachineExamination<Machine: StateMachine & ~Copyable> {
         }
         let step = Int64(random.next(below: random.next(below: 32) == 0 ? 20_000 : 20))
         let moment = ClusterTime(milliseconds: time.milliseconds + step)
-        // Like a leader without writes, append a tick for each deadline that is due. A tick may be late.
+        // Append a tick entry for each deadline of the state machine that is due, as a leader without client writes
+        // does. At random, the tick's time is later than the deadline.
         for _ in 0..<Self.patience {
             guard docket.failure == nil else { return }
             guard let deadline, deadline <= moment else {

@@ -68,8 +68,9 @@ struct LifeCycleProbe<Machine: StateMachine & ~Copyable> {
 }
 
 extension Machines where Machine: ~Copyable {
-    /// Runs the ``LifeCycleProbe`` after the last entry, to detect state that instances share, or commands that are
-    /// skipped by index. Its failure replaces any earlier one, as the root cause.
+    /// Runs the ``LifeCycleProbe`` after the last entry. It detects state that instances share, and a state machine
+    /// that ignores a command because it has seen that log index before. Such a failure is the root cause of any
+    /// earlier one, and so replaces it.
     var lifeCycleFailure: SimulationFailure? {
         // If the run has skipped a command that crashes members, do not probe: the probe would apply that command.
         guard !isDurable, front == nil, workload.script == nil, log.docket.skipped.isEmpty else {

@@ -8,11 +8,12 @@ final class CrashInjector {
     private struct Record {
         var history: CrashHistory = CrashHistory(isNewMember: true)
         var run: RunEnd = RunEnd()
-        /// The record that `SIGKILL` leaves in the crash file: a copy of `run` from when the member had caught up.
+        /// What the crash file holds if the process gets `SIGKILL` and so cannot update it: a copy of `run` from when
+        /// the member first became ready. Nil until then.
         var mapped: RunEnd?
         /// The commands that the member skips in the entry that it is applying.
         var skipping: [UInt32] = []
-        /// True if the member dies at the end of this iteration.
+        /// True if the member's process is killed at the end of the current event-loop iteration.
         var isDying: Bool = false
         /// How often the simulated operator has found this incarnation halted at a crashing command.
         var visits: Int = 0
@@ -107,7 +108,8 @@ final class CrashInjector {
                 found: "\(member.id) applies the decision about \(command)", expected: "a rebuild")
         }
         record.skipping = member.replica?.precautions(for: entry.index)?.skipped ?? []
-        // Record the position even for a harmless command, because other faults can kill the member in the middle of it.
+        // Record the position of the command being applied even if it has no simulated bug, because another fault can
+        // kill the member in the middle of it.
         let first: UInt32? = (0..<entry.commandCount).first { !record.skipping.contains($0) }
         record.run.position = CommandPosition(index: entry.index, offset: first ?? .max)
         guard let bug = commands.strike(member.id, in: entry.index, skipping: record.skipping)
@@ -131,11 +133,13 @@ final class CrashInjector {
             if bug.isInert { group.machines.forgetSkip(of: bug.position, on: member.position) }
             guard !bug.isFixed, bug.completedBy.isEmpty, !group.world.isSettling else { continue }
             if bug.harmlessRuns > 0 {
-                // The only member that has executed the command restarts, and then crashes at it like the others.
+                // This bug spares the command's first execution. Restart the one member that has executed the command,
+                // so that it then crashes at it like the other members.
                 records[member.position].isDying = true
                 records[member.position].run.kind = random.pick([.killed, .idle]) ?? .killed
             } else if random.below(2) == 0 {
-                // Pause the member that has applied the command, so that the operator must decide on a skip without it.
+                // Pause the member that has survived the crashing command, so that the simulated operator must decide
+                // whether to skip the command while that member is unreachable.
                 member.host.pausedUntil = group.now + .seconds(4)
                 group.world.network.pause(
                     member.position, until: member.host.pausedUntil, into: &group.scheduler.heap)
@@ -177,7 +181,8 @@ final class CrashInjector {
             return group.loops.plan(member, after: Interval(nanoseconds: 0))
         case .cannotSkip: guard isOverdue else { return }
         case .noLeader, .waiting, .retrying, .installingSnapshot, .skipping:
-            // These halts end without an operator. Sometimes the operator intervenes anyway, to test bad timing.
+            // In these states the member resumes by itself after halting at a crashing command. Sometimes the simulated
+            // operator restarts it anyway, to test a badly timed intervention.
             guard !group.world.isSettling, random.below(8) == 0 else { return }
         }
         if let index, random.below(3) > 0 { commands.bugs[index].isFixed = true }

@@ -38,7 +38,8 @@ extension NamedProfile {
         var profile: SimulationProfile = .swarm(seed: seed)
         profile.crashingCommands = 2 + Int(seed % 5)
         if seed % 4 == 0 { profile.valueFiles = .swarm(seed: seed) }
-        // Several commands may still wait for the operator when the faults end.
+        // Allow more time to settle: when the faults end, several crashing commands may still be waiting for the
+        // simulated operator to skip or fix them.
         profile.settlingTime = profile.settlingTime * 2
         return profile
     }

@@ -62,8 +62,8 @@ struct CrashingCommands {
             bugs.append(draw(at: position, isInert: isInert, among: members))
             if isInert { docket.skipped.append(position) }
             remaining -= 1
-            // Sometimes leave the next bug due at once, as when a retrying client sends several
-            // crashing commands in a row.
+            // One time in three, do not delay the next simulated bug. That models a retrying client, which sends
+            // several crashing commands in a row.
             if random.below(3) > 0 {
                 nextTime = now + Interval(nanoseconds: random.next(below: 2 * spacing))
             }
@@ -83,7 +83,8 @@ struct CrashingCommands {
             harmlessRuns: kind == 3 ? 1 : 0)
     }
 
-    /// The bug of which a member dies when it applies an entry; nil if it survives.
+    /// Returns the simulated bug that crashes a member when it applies an entry, and records the crash; nil if the
+    /// member survives.
     mutating func strike(_ member: MemberID, in entry: LogIndex, skipping: [UInt32]) -> Bug? {
         for index in executed(in: entry, skipping: skipping) {
             let bug: Bug = bugs[index]

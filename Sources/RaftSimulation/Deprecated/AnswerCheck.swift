@@ -24,11 +24,12 @@ extension SimulationWorkload where Machine: ~Copyable {
 /// The storage of `SimulationWorkload.check`.
 struct AnswerCheck<Machine: StateMachine & ~Copyable>: Sendable {
     let problem: @Sendable (Machine.Command, Machine.Output) -> String?
-    /// Its position in the workload's audits.
+    /// The index of this output check in the workload's `audits` array.
     let auditIndex: Int
 }
 
-/// Checks command outputs on a separate instance of the state machine. Unlike a step audit, it never copies the state.
+/// Checks command outputs by applying the committed log to a separate instance of the state machine. Unlike the audits
+/// that compare the state before and after a command, it never copies the state.
 private final class AnswerAudit<Machine: StateMachine & ~Copyable>: StepAudit {
     private var applier: Applier<Machine>
     private let docket: Docket

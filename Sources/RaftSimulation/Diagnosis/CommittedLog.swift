@@ -12,7 +12,7 @@ final class CommittedLog<Machine: StateMachine & ~Copyable> {
         let footprint: Footprint
     }
 
-    /// The first entries of the log, as many as fit into the byte limit.
+    /// The first committed entries with their results, as many as fit into this recording's byte limit.
     private(set) var records: [Record] = []
     var origin: Origin?
     let environment: Machine.Environment
@@ -32,7 +32,8 @@ final class CommittedLog<Machine: StateMachine & ~Copyable> {
 
     var entries: [LogEntry] { records.map { $0.entry } }
 
-    /// Stops recording committed entries. Call it when a replay could not apply the entries that follow.
+    /// Stops recording committed entries. Call it when the reference state has been replaced by a snapshot, because a
+    /// replay of the log could not apply the entries that follow.
     func close() { remainingBytes = -1 }
 
     func append(_ entry: LogEntry, outputs: [[UInt8]], _ footprint: Footprint) {
@@ -124,8 +125,8 @@ extension Applier where Machine: ~Copyable {
             hash: machine.stateHash)
     }
 
-    /// The cluster time one millisecond before an entry, to which the state machine can be advanced without effect. It
-    /// is nil if no time passes until then, or if a deadline falls in between.
+    /// Returns the cluster time one millisecond before an entry, to which advancing the state machine must have no
+    /// effect. Returns nil if the state machine has already reached that time, or has a deadline by then.
     func idleMoment(before entry: LogEntry) -> ClusterTime? {
         let moment = ClusterTime(milliseconds: entry.time.milliseconds - 1)
         guard moment > now else { return nil }

@@ -39,8 +39,8 @@ struct Diagnostician<Machine: StateMachine & ~Copyable> {
         (try? advanceDiffers(failure) ?? advanceChangesState(failure)) ?? failure
     }
 
-    /// Explains why a member's state machine differs from the reference instance, by trying each way in which members
-    /// are treated differently.
+    /// Explains why a member's state machine differs from the reference instance. It replays the log with each thing
+    /// that only members do, such as restoring a snapshot or pausing within an entry.
     /// - Parameters:
     ///   - members: The members whose states can be inspected.
     ///   - snapshots: The indexes of the snapshots that members were restored from.

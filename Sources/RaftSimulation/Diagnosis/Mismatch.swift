@@ -46,11 +46,13 @@ struct Mismatch {
     let subject: Subject
     /// The entry at which the state machine instances diverged, or nil if they differed before the first entry.
     let entry: LogEntry?
-    /// Whether the instances' states are known to have been equal before the entry, so that it caused the difference.
+    /// Whether the state machine instances are known to have had equal states before the entry, so that the entry
+    /// caused the difference.
     let isExact: Bool
     /// The output or state of each state machine instance, in the order in which they applied the entry.
     let results: [Sample]
-    /// The state of each instance before the entry, if known, and after it.
+    /// The states of all state machine instances: one array from before the entry, if they are known, and one from
+    /// after it.
     var states: [[ValueTree]] = []
     /// Whether the entry was shortened so that its last command is the one that makes the instances differ.
     var endsWithCause = false

@@ -6,7 +6,8 @@ struct ValueDifference {
     /// The two differing values at the property path. One is nil for an element that its side lacks.
     let left: ValueTree?
     let right: ValueTree?
-    /// What each side has where they differ, as text: two values, or two keys that each occur on only one side.
+    /// The texts of the two compared values at the place where they differ. For sets and dictionaries, they may be two
+    /// keys that each occur on only one side.
     private(set) var alternatives: (left: String, right: String)?
     /// Whether the difference lies within an array that has the same elements on both sides, in another order.
     private(set) var isReordering = false

@@ -28,12 +28,12 @@ struct LogAtlas {
     private(set) var identity: [Place] = []
     /// The whole of the newest snapshot file, if there is one.
     private(set) var snapshot: Place?
-    /// For each log segment, the range from its start to the last byte in which the log must report damage instead of
-    /// treating it as a torn write.
+    /// For each log segment, the range from its start to the last byte that is known to be synced. Recovery must report
+    /// corruption in this range as damage, and not treat it as a torn write.
     private(set) var vouched: [Place] = []
     /// The individual writes within the `vouched` ranges, in which the log must report damage.
     private(set) var writes: [Place] = []
-    /// For each log segment, the write that directly follows its first block.
+    /// For each log segment, the byte range of the write that directly follows the segment's header block.
     private(set) var beginnings: [Place] = []
     /// The last synced write to the log, even if damage to it could still be mistaken for a torn write.
     private(set) var newest: Place?

@@ -29,8 +29,8 @@ struct SimulatedDiskState {
     var hidesSomething = false
     /// The injected failures that have taken effect since the process started.
     var incidents = DiskIncidents()
-    /// The disk errors and space shortages that ``incidents`` does not count: those of earlier
-    /// processes, and changes of the space limit.
+    /// The counts of disk errors and space shortages that ``incidents`` lacks: those from before the last kill or power
+    /// failure, and one shortage for each change of the disk's capacity or fullness.
     var earlierFaults: (errors: Int, shortages: Int) = (0, 0)
     /// The new names of the files that a power failure destroyed while they were being renamed.
     var namesLostInRenames: [String] = []

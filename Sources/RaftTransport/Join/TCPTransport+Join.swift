@@ -132,8 +132,8 @@ extension TCPEndpoint {
     }
 }
 
-/// Carries a joiner's connection through the node's callback. The connection is used only on the event loop, and may
-/// close before the node replies.
+/// Holds the connection of a process that asks to join, while the node handles the request. The connection is used only
+/// on the event loop, and may close before the node replies.
 private struct PendingJoin: @unchecked Sendable {
     weak var connection: InboundConnection?
 }

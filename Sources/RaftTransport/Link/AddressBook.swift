@@ -6,7 +6,8 @@ package import Raft
 package struct AddressBook: Sendable {
     /// All members, including this one.
     package var members: [Peer]
-    /// The term of the log's last entry and the index of its newest configuration; nil until the log has been read.
+    /// How recent these addresses are: the term of the log's last entry and the index of its newest configuration. It
+    /// is nil until the log has been read.
     package var version: LogEnd?
 
     package init(members: [Peer] = [], version: LogEnd? = nil) {
@@ -28,10 +29,11 @@ package struct AddressBook: Sendable {
 ///
 /// Releases before 0.4.0 never refuse a dialer for its address, so they never get the long form.
 struct AddressClaim {
-    /// The address that the dialer claims as its own; empty if it has none to advertise. A dialer of release 0.4.0
-    /// also leaves it empty if the acceptor calls it.
+    /// The address that the dialer claims as its own; empty if it has none to advertise. A dialer of release 0.4.0 also
+    /// leaves it empty if the acceptor has connected to that dialer.
     let address: String
-    /// The ``AddressBook/version`` of the dialer's log, in which the dialer has the claimed address.
+    /// How recent the dialer's log is (``AddressBook/version``), if that log lists the dialer at the claimed address.
+    /// The acceptor compares it with its own, to tell which of them has missed a move.
     var version: LogEnd?
 
     var encoded: String {

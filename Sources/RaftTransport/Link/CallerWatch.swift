@@ -2,16 +2,18 @@
 
 package import Raft
 
-/// Tracks whether peers connect to a member that does not run at the address that the log has for it.
+/// Tracks whether peers connect to a member that advertises another address than the one in the Raft configuration.
 ///
-/// Peers dial only logged addresses. So they call a member that was moved, but never a mere copy of its directory.
+/// Peers dial only the addresses in their configuration. So they connect to a member that was moved properly, but never
+/// to a process that merely runs on a copy of the member's data directory.
 package struct CallerWatch {
     /// When to report that no peer has connected to this member, which does not run at its logged address.
     private(set) var deadline: MonotonicTime?
-    /// For each peer, the address at which it last said that it reaches this member, and when. The dictionary is
-    /// never iterated, so its order does not matter.
+    /// For each peer, the address at which it dials this member according to its last ``Knock``, and when that arrived.
+    /// The dictionary is never iterated, so its order does not matter.
     private var knocks: [MemberID: (address: String, time: MonotonicTime)] = [:]
-    /// The address for this member that each peer named when it last refused a handshake. It is never iterated.
+    /// The address that each peer's log has for this member, as the peer stated when it last refused a handshake for a
+    /// wrong address. The dictionary is never iterated, so its order does not matter.
     private var loggedAddresses: [MemberID: String] = [:]
     private var hasBegun: Bool = false
 
@@ -40,10 +42,12 @@ package struct CallerWatch {
         return true
     }
 
-    /// The address at which a peer reaches this member; nil if it does not call, and empty if the address is not known.
+    /// The address at which a peer reaches this member. It is nil if the peer is not connected and has sent no recent
+    /// ``Knock``, and empty if the address is not known.
     ///
-    /// A connection can be left over from before a move, and a knock can come from a copy with outdated addresses.
-    /// So this member claims the returned address in its hello, and the peer compares it with its current log.
+    /// The result may be outdated: a connection can be left over from before a move, and a knock can come from a
+    /// process that runs on an old copy of the peer's data directory. So this member claims the returned address in its
+    /// hello, and the peer compares it with its current log.
     package func address(calledBy peer: MemberID, isConnected: Bool, at now: MonotonicTime)
         -> String?
     {
@@ -59,6 +63,6 @@ package struct CallerWatch {
 /// A peer sends it if it does not advertise the address that its Raft configuration has for it.
 package struct Knock: Sendable {
     package let peer: MemberID
-    /// The address that the peer has dialed; empty if the knock names none.
+    /// The address that the peer has dialed to reach this member; empty if the peer did not state it.
     let address: String
 }

@@ -20,7 +20,7 @@ package struct Doorkeeper: Sendable {
     package var acceptsJoinRequests = false
     package var book: AddressBook = AddressBook()
 
-    /// Creates a doorkeeper.
+    /// Creates the handshake policy of a member, which decides which dialers it accepts.
     /// - Parameters:
     ///   - peers: Sorted by id, each once, without `own.member`.
     ///   - contact: The application's text for the peers. See ``Hello/contact``.
@@ -69,13 +69,15 @@ package struct Doorkeeper: Sendable {
         }
     }
 
-    /// The answer to a knock: the address that this member has logged for the knocking member, and how recent it is.
+    /// Returns the answer to a ``Knock``: the address that this member's log has for the sender, and how recent that
+    /// log is. The sender can learn from it that it has been moved.
     func answer(to knock: Knock) -> String {
         let logged: Peer? = book.members.first { $0.id == knock.peer }
         return AddressClaim(address: logged?.address ?? "", version: book.version).encoded
     }
 
-    /// Returns a refusal if the answer to this member's knock shows a move that its own log lacks, to an address that it does not advertise.
+    /// Checks a peer's answer to this member's ``Knock``. Returns a refusal if the peer's log is newer and has moved
+    /// this member to a third address: neither the one in this member's own log nor the one that it advertises.
     func move(in answer: Answer, toKnockAt peer: MemberID) -> Refusal? {
         guard case .refused(let acceptor, let text) = answer,
             refusal(ofAcceptor: acceptor, dialed: peer) == nil

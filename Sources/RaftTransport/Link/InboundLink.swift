@@ -53,7 +53,8 @@ package struct InboundLink: Sendable {
     private(set) var joinRequest: JoinRequest?
     /// Set if the dialer connected only to say at which address it reaches this member.
     package private(set) var knock: Knock?
-    /// The dialer, if it belongs to another cluster and has asked for this member. It has not proved the secret.
+    /// The identity that the dialer claims, if it belongs to another cluster and wants to reach this member's id. It is
+    /// not authenticated, because the dialer has not proved that it knows the cluster secret.
     private(set) var foreignCaller: Introduction?
 
     private let doorkeeper: Doorkeeper
@@ -200,7 +201,8 @@ package struct InboundLink: Sendable {
         _ hello: Hello, _ bytes: [UInt8], _ secret: ClusterSecret
     ) -> Action {
         var refusal = doorkeeper.refusal(of: hello)
-        // An `earlierCluster` refusal stops this member, so defer it until the dialer has proved the secret.
+        // An `earlierCluster` refusal says that this member has lost its data, and makes it stop. So defer that refusal
+        // until the dialer has proved that it knows the cluster secret.
         if case .earlierCluster = refusal { refusal = nil }
         let answer = Handshake.encode(
             refusal.map { .refused(by: doorkeeper.own, reason: $0.description) }
@@ -244,7 +246,8 @@ package struct InboundLink: Sendable {
     private mutating func refuse(_ member: MemberID?, _ refusal: Refusal) -> Action {
         state = .ended
         let reason = refusal.description
-        // Leave this refusal unanswered, so that the dialer redials soon, in time for this member's next start.
+        // Close without an answer, because an explicit refusal would make the dialer back off for longer. This member
+        // now stops, and the dialer must reach it again before it bootstraps at its next start.
         if case .earlierCluster = refusal {
             return .refuse(member, answer: nil, TransportRefusal(refusal.cause, reason))
         }

@@ -71,14 +71,15 @@ package struct OutboundLink: Sendable {
     /// True from the peer's refusal of this member's address until the next handshake answer. The hello then includes
     /// the address book's version, so that the peer can tell whose log is newer.
     private var claimsVersion: Bool = false
-    /// True if the peer has refused this member's address even with the address book's version in the hello, so the
-    /// peer's log is not the older one.
+    /// True if the peer has refused this member's address although the hello said how recent this member's log is. So
+    /// the peer's log is at least as recent, and this member's own address may be outdated.
     ///
     /// The next hello that follows a refusal may then claim the address at which the peer dials this member.
     private var isOutdated: Bool = false
     /// Since when the peer has refused the address that this member advertises.
     private var refusedSince: MonotonicTime?
-    /// True if the peer has refused this member's logged address for over 5 s, so it must be calling another process.
+    /// True if the peer has been refusing the address that this member's own log has for it for over 5 s. The address
+    /// in the peer's log must then lead to another process.
     private var isAbandoned: Bool = false
     /// Authenticates the frames of the open connection; nil if there is no secret.
     private var seal: FrameSeal?
@@ -182,7 +183,8 @@ extension OutboundLink {
         let isLogged: Bool = isListed && !isElsewhere && address == doorkeeper.address
         let claim: AddressClaim = AddressClaim(
             address: address, version: claimsVersion && isLogged ? doorkeeper.book.version : nil)
-        // If the peer's address for this member led to this process, the peer would have called well within 5 s.
+        // If the address that the peer's log has for this member led to this process, the peer would have connected to
+        // it well within 5 s of the first refusal.
         isAbandoned = claim.version != nil && now - (refusedSince ?? now) > .seconds(5)
         hello = Handshake.encode(
             isKnocking
@@ -224,7 +226,8 @@ extension OutboundLink {
                 guard let move = doorkeeper.move(in: decoded.record, toKnockAt: peer) else {
                     return ended(at: now)
                 }
-                // This stops only a serving member. One that is starting may be a copy that waits for its own move.
+                // The peer's newer log has moved this member to another address. Reporting that stops the member only
+                // if it is serving. A starting member may run on a copied directory, waiting for its own move.
                 return refused(move.description, at: now)
             }
             let hasClaimed: Bool = exchange(&claimsVersion, with: false)

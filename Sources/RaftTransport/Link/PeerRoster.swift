@@ -34,21 +34,25 @@ package struct PeerRoster: Sendable {
         return wanted.filter { new in former.contains { $0.id == new.id && $0 != new } }
     }
 
-    /// Whether an inbound connection may come from the process at a moved member's old address.
-    /// - Parameter peer: nil if the connection is still in its handshake, which is checked against the old addresses.
+    /// Whether an inbound connection must be closed, because it may come from the process at a moved member's old
+    /// address.
+    /// - Parameter peer: Nil if the connection is still in its handshake. Any move then closes it, because that
+    ///   handshake is checked against the old addresses.
     package static func ends(from peer: MemberID?, at address: String, after moves: [Peer]) -> Bool
     {
         moves.contains { peer == nil || $0.id == peer && $0.address != address }
     }
 
-    /// Dials all members, and stops dialing any other target unless that peer is still connected.
+    /// Returns the steps that bring the outbound connections in line with the configuration: dial every member, and
+    /// stop dialing any other peer unless it still has a connection to this member.
     package mutating func align(isConnected: (MemberID) -> Bool) -> [Step] {
         var steps: [Step] = []
         for target in targets where !members.contains(target) {
             if !isConnected(target.id) {
                 steps.append(hangUp(target.id))
             } else if !guests.contains(target.id) {
-                // The peer may still need messages from this member, so keep dialing it while it stays connected.
+                // This peer, or its address, is no longer in the configuration. It may still need messages from this
+                // member, so keep dialing it while it stays connected.
                 guests.append(target.id)
             }
         }

@@ -7,7 +7,8 @@ import SwiftRaftPlatform
 /// The caller must keep the queue within the byte limit that it was created with.
 struct OutputQueue: ~Copyable {
     private var gathered: IOBuffer
-    /// The queued bytes that follow ``gathered``: long log entries, and the short frames after each of them.
+    /// The queued data that is written after the contiguous buffer ``gathered``: long log entries, which are not
+    /// copied, and the short frames that follow each of them.
     private var pieces: [Piece] = []
     /// The number of bytes of the first element of ``pieces`` that have been written to the socket.
     private var taken = 0

@@ -8,7 +8,8 @@ extension TCPEndpoint {
     /// The maximum number of inbound connections whose handshake is incomplete.
     static let maximumGreetings = 64
 
-    /// Creates the TLS stage, in which every dialer must present a certificate before the member handshake.
+    /// Creates the component that performs the TLS handshake of inbound connections, before the peer protocol's
+    /// handshake. Every dialer must present a certificate.
     func makeReception(_ tls: TLSCredentials) -> TLSReception {
         TLSReception(tls, demand: .required, loop: loop) { [unowned self] socket, address in
             accepted(socket, from: address)
@@ -125,8 +126,8 @@ extension TCPEndpoint {
             isConnected: inbound.contains { $0.origin?.peer == peer && !$0.isOutsider }, at: now)
     }
 
-    /// Closes a peer's connections to make it redial, which shows whether the address that its log has for this
-    /// member leads to this process.
+    /// Records the address that a peer's log has for this member. If it is new, closes the peer's inbound connections
+    /// to make it redial, which shows whether that address leads to this process.
     func awaitCall(from peer: MemberID, at address: String) {
         guard callers.note(loggedAddress: address, of: peer) else { return }
         for connection in inbound where connection.origin?.peer ?? peer == peer {

@@ -26,7 +26,8 @@ final class TCPSharedState: Sendable {
         var advertised: String?
         var foreignCall: (caller: Introduction, time: MonotonicTime)?
         var contact: Contact
-        /// Whether this member's start id may be appended to its contact string.
+        /// Whether the id of this member's current start may be appended to the contact string, the application's text
+        /// that is sent in each handshake.
         var announcesStart: Bool
     }
 
@@ -56,7 +57,8 @@ final class TCPSharedState: Sendable {
         state.withLock { $0.foreignCall = (foreignCaller, now) }
     }
 
-    /// The last dialer from another cluster, if it called within 10 s. A refused member redials every second.
+    /// The last member of another cluster that has dialed this member, if it did so within the last 10 s. That is long
+    /// enough, because a refused dialer retries every second.
     func foreignCaller(at now: MonotonicTime) -> Introduction? {
         state.withLock { $0.foreignCall }.flatMap { now - $0.time < .seconds(10) ? $0.caller : nil }
     }

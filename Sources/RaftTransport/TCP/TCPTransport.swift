@@ -357,7 +357,8 @@ extension TCPTransport: AddressedTransport {
     package var advertisedAddress: String? { place ?? shared.advertised }
 
     package var redialInterval: Interval {
-        // On a network, an attempt to connect may first have to time out.
+        // A peer redials within this time. It is longer off loopback, where the peer's previous attempt to connect may
+        // first have to time out.
         .milliseconds(address.isLoopback ? 400 : 1400)
     }
 

@@ -71,7 +71,8 @@ package struct FrameSeal: Sendable {
                 fromByteOffset: offset + 8 * index, as: UInt64.self))
     }
 
-    // A payload is never empty, so the input of a length's HMAC never equals the input of a frame's HMAC.
+    // Returns the HMAC of a frame's length field. It cannot be confused with the HMAC of a whole frame, whose input is
+    // longer because a payload is never empty.
 
     private func code(of length: UInt32) -> UInt64 {
         key.code(of: RawSpan(), behind: (count, length)).first

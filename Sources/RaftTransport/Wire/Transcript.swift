@@ -8,8 +8,8 @@ package struct Challenge: Hashable, Sendable {
     package let high: UInt64
     package let low: UInt64
 
-    /// The upper half of ``high``, by which a dialer signals that it accepts the cleaned form of its secret file: the
-    /// text without a byte-order mark, quotes or surrounding white space.
+    /// The value of the upper 32 bits of ``high`` by which a dialer signals that it accepts the cleaned form of its
+    /// secret file: the text without a byte-order mark, quotes or surrounding white space.
     ///
     /// Earlier releases draw these bits at random and attach no meaning to them.
     private static let mark: UInt64 = 0x6b76_6432

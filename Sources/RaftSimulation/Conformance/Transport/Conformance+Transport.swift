@@ -169,8 +169,8 @@ private struct TransportExamination {
                     property: property, found: found,
                     expected: "the property holds within \(patience)")
             }
-            // While frames still arrive, the awaited event may be queued behind them. Do not send more or count the
-            // time.
+            // While frames still arrive, the awaited event may be queued behind them. So send no more frames, and do
+            // not count this sleep toward the timeout.
             guard witness.notes.arrived == notes.arrived else { continue }
             if waited >= nextAttempt {
                 whenQuiet()
