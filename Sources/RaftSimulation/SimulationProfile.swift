@@ -157,7 +157,8 @@ public struct SimulationProfile: Sendable {
     /// These sequences run after the cluster has healed. They change the membership, and they can damage
     /// one member beyond the ``FaultBudget``. They are skipped if the profile has no fault rates.
     public var drills = false
-    /// The most ``LogHold``s on each member. Simulated log shipping receivers place them to keep entries from deletion.
+    /// The maximum number of simulated log shipping receivers per member. Each places a ``LogHold``, which keeps the
+    /// entries that it still needs from being deleted.
     package var receivers: Int = 0
     /// How often the files of a healed cluster are damaged in ways that its members have to repair. It needs ``drills``.
     package var repairRounds: Int = 0

@@ -209,7 +209,8 @@ public enum SimulationMark: Int, Sendable, CaseIterable {
     case firstUseRefused
     /// A session command was refused because it arrived again after its client had acknowledged the output.
     case acknowledgedRefused
-    /// A session was used after its lifetime and was still alive because the leader had changed.
+    /// A client session was used after more than its lifetime of idleness, and was still open because sessions get a
+    /// grace period after a change of leader.
     case sessionSpared
     /// A client session was evicted because the session table was full.
     case sessionCrowdedOut
@@ -241,7 +242,8 @@ public enum SimulationMark: Int, Sendable, CaseIterable {
     case timeSetByWallClocks
     /// A new leader took cluster time from the voters that elected it.
     case timeTakenFromVoters
-    /// A read waited for the removal of data that had expired by the leader's clock.
+    /// A read waited for a log entry to advance cluster time, so that it would not see data that had expired by the
+    /// leader's clock.
     case readAwaitedTick
     /// A member raised an alarm because its wall clock was too far from cluster time.
     case clockAlarmRaised

@@ -17,7 +17,8 @@ final class MoveChecker {
     private var newestTerm: Term = .zero
     private var leaders: [Term: Peer] = [:]
     private var entries: [LogIndex: (checksum: UInt32, process: Peer)] = [:]
-    /// Every address that a member has had, oldest first. No run uses an address twice.
+    /// Every address that any member has had in a committed configuration, oldest first. The simulation never reuses an
+    /// address.
     private var history: [Peer]
 
     init(_ members: [Peer], _ docket: Docket) {

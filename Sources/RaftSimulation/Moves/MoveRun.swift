@@ -18,8 +18,8 @@ package final class MoveRun {
     private var counts: (oldProcessStopped: Int, moveOverwritten: Int) = (0, 0)
     /// For each process, the latest member addresses in its log. The dictionary is never iterated.
     private var books: [Peer: [Peer]] = [:]
-    /// The member addresses that a configuration entry has replaced in some log, whether or not it was committed. The
-    /// set is never iterated.
+    /// The old addresses of members that some process's log has moved elsewhere, whether or not the move was committed.
+    /// A process at such an address may stop itself. The set is never iterated.
     private var replaced: Set<Peer> = []
 
     /// Creates a simulation of member moves.
@@ -62,7 +62,7 @@ package final class MoveRun {
         return process
     }
 
-    /// Every 40 ms, checks the leader leases and writes through every process that considers itself the leader.
+    /// Every 40 ms, checks the leader leases, and proposes a write on every process that considers itself the leader.
     private func write() {
         for process in processes {
             if let term = process.leaseTerm() { checker.holdsLease(process.peer, in: term) }
@@ -128,8 +128,8 @@ package final class MoveRun {
                 process?.start()
             }
         }
-        // Put the processes that share a member id on alternating sides of the partition, so that each could complete
-        // a majority on its side.
+        // After a move, several processes can share a member id. Put them on alternating sides of the partition, so
+        // that each could complete a majority on its side.
         let sides: [Bool] = initialMembers.map { _ in random.next(below: 2) == 0 }
         network.separate(
             zip(initialMembers, sides).flatMap { member, side in

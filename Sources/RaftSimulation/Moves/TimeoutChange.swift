@@ -27,7 +27,8 @@ struct TimeoutChange {
         }
     }
 
-    /// Restarts the followers, some of them twice, and the leader last.
+    /// Performs a rolling restart with new options: first the followers, some of them twice, and then the leader, which
+    /// is isolated at a random point along the way.
     private mutating func restart(_ processes: [AddressedProcess], with options: ReplicaOptions) {
         let leader: AddressedProcess? = processes.first { $0.leaseTerm() != nil }
         let followers: [AddressedProcess] = processes.filter { $0 !== leader }

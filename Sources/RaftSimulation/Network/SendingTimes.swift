@@ -4,7 +4,8 @@ internal import Raft
 
 /// The send times of a connection's frames that have not arrived yet.
 struct SendingTimes {
-    /// Each frame's end position and send time, sorted by position. The list is short, so a linear search is enough.
+    /// The stream offset at which each frame ends, and the time at which it was sent, sorted by offset. The list is
+    /// short, so a linear search is enough.
     private var times: [(end: Int, time: MonotonicTime)] = []
 
     /// Records the send time of a queued frame that ends at the given stream position.

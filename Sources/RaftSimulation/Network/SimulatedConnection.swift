@@ -47,7 +47,7 @@ final class SimulatedConnection {
     var isSevered = false
     /// The byte stream from the dialer to the acceptor: the handshake, and then the frames.
     var bytes = SimulatedStream()
-    /// When the frames were sent.
+    /// The send time of each frame that has not been delivered yet.
     var sent = SendingTimes()
     /// The byte stream from the acceptor to the dialer, which carries only the handshake answer.
     var answer = SimulatedStream()

@@ -29,7 +29,8 @@ final class SimulatedEndpoint {
     var refusals = RefusalLog()
     /// Which real peers and which impostors from another cluster this endpoint has met. Only the checkers read it.
     var acquaintances = Acquaintances()
-    /// True for a process of another cluster that accepts every connection, and then answers with its real identity.
+    /// True for an impostor, a process of another cluster, that accepts every connection without checking the dialer.
+    /// Its handshake answer has its real identity, so the dialer must notice the mistake.
     var isCredulous = false
     /// True if the process runs on a copy of a member's data directory, at another address.
     let isClone: Bool
@@ -52,7 +53,8 @@ final class SimulatedEndpoint {
         var doorkeeper = Doorkeeper(
             own: own, peers: peers, secret: secret,
             address: "\(isClone ? "clone" : "member")-\(own.member)")
-        // Every other process on a copied directory does not check its own address, like a release before 0.4.0.
+        // Half of the processes that run on a copied data directory get no address book. They do not check their own
+        // address, and so behave like a release before 0.4.0.
         if !isClone || life % 2 == 0 {
             doorkeeper.book = AddressBook(
                 members: (peers + [own.member]).map { Peer(id: $0, address: "member-\($0)") },

@@ -137,10 +137,10 @@ extension SimulatedNetwork {
             expected: refusal.text)
     }
 
-    /// Whether a member may stop on the grounds that too many peers belong to another cluster to leave it a majority.
+    /// Whether a member is justified in stopping because too many of its peers belong to another cluster.
     ///
-    /// That is allowed if, at any time since the previous call, it had met only processes of another cluster for so
-    /// many of its peers that the remaining members were not a majority.
+    /// It is if, at some time since the previous call, it had reached only impostors (processes of another cluster) at
+    /// so many peer addresses that the remaining members were not a majority.
     func mayDespair(_ member: Int) -> Bool {
         guard let strangers = endpoints[member]?.acquaintances.takeStrangers() else { return false }
         return strangers > 0 && count - strangers <= count / 2
@@ -166,7 +166,7 @@ struct Acquaintances {
     /// The refusal reasons that have occurred, each with the peer that it concerns.
     var reasons: [(peer: MemberID?, text: String)] = []
 
-    /// Records a refusal reason about a peer.
+    /// Records the reason why a handshake with a peer was refused.
     /// - Returns: True if this is its first occurrence.
     mutating func hears(_ reason: String, of peer: MemberID?) -> Bool {
         if reasons.contains(where: { $0.peer == peer && $0.text == reason }) { return false }
@@ -174,7 +174,8 @@ struct Acquaintances {
         return true
     }
 
-    /// Whether a peer has caused more distinct refusal reasons than `RefusalLog` keeps, so that more may go unreported.
+    /// Whether handshakes with a peer were refused for more distinct reasons than `RefusalLog` keeps. The transport
+    /// then need not report further reasons.
     func hasHeardMuch(of peer: MemberID?) -> Bool {
         reasons.count { $0.peer == peer } > RefusalLog.capacity
     }

@@ -109,7 +109,8 @@ extension SimulatedNetwork {
         }
     }
 
-    /// Records that a held-back event will arrive at `time`, so that packets which are sent later cannot overtake it.
+    /// Records that a packet which a blocked link held back will arrive at `time`, so that later packets of its
+    /// connection cannot overtake it.
     func passed(_ event: NetworkEvent, at time: MonotonicTime) {
         switch event {
         case .opening(let number), .bytes(let number, _), .closed(let number, .acceptor):

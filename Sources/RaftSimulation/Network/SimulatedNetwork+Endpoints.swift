@@ -16,8 +16,8 @@ extension SimulatedNetwork {
             peers: ids.filter { $0 != id(at: member) }, secret: secret, isClone: isClone,
             random: random.split("endpoint", UInt64(lives)))
         endpoints[member] = endpoint
-        // With a cluster secret, no process of another cluster accepts every connection, because a dialer rightly
-        // trusts any peer that proves the secret.
+        // Half of the impostors (processes of another cluster) accept every connection. None does if there is a cluster
+        // secret, because a dialer rightly trusts any peer that proves that it knows the secret.
         endpoint.isCredulous = member >= count && lives % 2 == 0 && secret == nil
         greetStrangers(endpoint)
         if isSilent[member] { answerForThePast(of: member, at: now, into: &heap) }
@@ -28,8 +28,8 @@ extension SimulatedNetwork {
         }
     }
 
-    /// Records for the checkers that an endpoint which has met no peer yet may meet any running process of another
-    /// cluster.
+    /// Records for the checkers that a transport which has just started, or changed its identity, may meet any impostor
+    /// that is running. An impostor is a process of another cluster with a peer's member id.
     private func greetStrangers(_ endpoint: SimulatedEndpoint) {
         for peer in ids.indices
         where peer != endpoint.position && endpoints[stranger(peer)] != nil {

@@ -25,7 +25,8 @@ extension SimulatedNetwork {
             var time = now + delay(on: index)
             if reordersRarely, isCalm || !oneIn(16) {
                 time = max(time, links[index].lastArrival)
-                // One frame on a slowed link can take minutes. It must not block the link for that long after healing.
+                // Later frames queue behind this one, but for at most 10 s. On a slowed link one frame can take
+                // minutes, and it must not block the link for that long after the fault has healed.
                 links[index].lastArrival = min(time, now + .seconds(10))
             }
             if !isCalm, happens(profile.straysPerMillion) {

@@ -38,10 +38,10 @@ final class SimulatedNetwork {
     /// True if loss, corruption, outlier delays and slowdowns are turned off. Links can still be cut or hold packets
     /// back.
     var isCalm = false
-    /// True if an unordered network lets only a few frames overtake others, and none while `isCalm` turns faults off.
+    /// True if the unordered network reorders only a few frames, and none while `isCalm` turns faults off.
     ///
-    /// The nodes of a simulation script resend a whole window after each reordered frame, so constant reordering
-    /// would let them make no progress.
+    /// Scripted workloads need this. Their nodes resend all data in flight after each reordered frame, so they would
+    /// make no progress under constant reordering.
     var reordersRarely: Bool = false
     /// The arrival time of the last frame that an unordered network has delayed by seconds.
     var lastStrayArrival: MonotonicTime = .zero

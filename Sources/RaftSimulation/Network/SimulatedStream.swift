@@ -10,7 +10,7 @@ internal import RaftTransport
 ///     taken ≤ arrived ≤ written ≤ end
 struct SimulatedStream {
     private var bytes: [UInt8] = []
-    /// The position of `bytes[0]`. Earlier bytes have been consumed and discarded.
+    /// The stream offset of `bytes[0]`. Earlier bytes have been consumed and discarded.
     private var base = 0
     /// The position up to which the receiver has consumed the stream.
     private(set) var taken = 0
@@ -18,9 +18,9 @@ struct SimulatedStream {
     private(set) var arrived = 0
     /// The position up to which bytes have left the sender's queue.
     private(set) var written = 0
-    /// The position from which no byte will ever arrive, because the connection broke.
+    /// The stream offset from which no byte will ever arrive, because the connection broke; `Int.max` until then.
     private(set) var limit = Int.max
-    /// The positions of the bytes that were corrupted in transit.
+    /// The stream offsets of the bytes that were corrupted in transit.
     private(set) var damage: [Int] = []
 
     /// The stream position after the last byte that the sender has queued.

@@ -21,8 +21,8 @@ extension SimulationRecorder {
             return span
         }
         recording.progress = progress(from: begin)
-        // The frames of hosted groups, which share a host's transport, are wrapped in envelopes and cannot be matched.
-        // So their frames in flight show as lost.
+        // A hosted group (an additional Raft group) shares its host's transport, which wraps its frames in envelopes.
+        // Those cannot be matched to the recorded frames, so the timeline shows the ones in flight as lost.
         let underWay = (group.isHosted ? [] : group.world.network.underWay).map {
             FlightKey(ids[$0.from], ids[$0.to], $0.bytes)
         }

@@ -32,8 +32,8 @@ final class SimulationRecorder {
     var hardStates: [HardState?]
     /// The id of the first recorded call. It is not 0 if calls were made before the recording started.
     var firstCall: Int?
-    /// The descriptions of the commands that are about to be proposed. `called` takes one for each
-    /// call that it records.
+    /// The descriptions of the commands that are about to be proposed. Each command call that is recorded for the
+    /// timeline takes the next one.
     var questions: [String] = []
     /// For each frame's key, the sequence numbers of its records in `flights`, oldest first. The
     /// dictionary is never iterated.

@@ -149,7 +149,8 @@ extension SimulationRecording {
             case hand
             /// The client with this number made the call.
             case client(Int)
-            /// The member's own server made the call. `round` is the id that the server gave its request.
+            /// The server that the workload runs in front of this member made the call. `round` is the id that the
+            /// server gave its request.
             case server(round: UInt64)
         }
 

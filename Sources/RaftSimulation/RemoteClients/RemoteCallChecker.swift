@@ -27,7 +27,7 @@ final class RemoteCallChecker {
         fileprivate let name: String
         /// For a linearizable query, the lowest log index at which it may read.
         fileprivate let minimumIndex: LogIndex
-        /// For each command, every session id and sequence number under which it was sent.
+        /// For each command of the call, every pair of session id and sequence number under which it was sent.
         fileprivate var stamps: [[Stamp]]
         fileprivate var claims: [Claim] = []
 

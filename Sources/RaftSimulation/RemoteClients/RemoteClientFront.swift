@@ -5,7 +5,8 @@ internal import RaftTransport
 
 /// The client services, the remote clients and the checker of their results in one simulation run.
 final class RemoteClientFront<Machine: StateMachine & ~Copyable>: SimulatedFront<Machine> {
-    /// The closures of the reads in progress. A query's argument is its closure's key.
+    /// The closures that the reads in progress run on the state machine. A closure cannot be sent over the network, so
+    /// a client's query carries the closure's key instead.
     private final class Reads: @unchecked Sendable {
         var bodies: [Int: (borrowing Machine) -> String] = [:]
         var lastKey = 0

@@ -9,14 +9,16 @@ final class SimulatedClientService<Machine: StateMachine & ~Copyable>: Simulated
 {
     private let member = SimulatedNode<Machine>()
     private var queries: QueryScheduler<Machine>
-    /// True if waiting queries may need another event-loop iteration.
+    /// True if a batch of queries has finished since queries were last scheduled. The waiting ones may then need
+    /// another event-loop iteration.
     private var hasFinishedBatch: Bool = false
     private var engine: ServiceEngine
     private var now: MonotonicTime
 
     init(queries: QueryTable<Machine>, random: SplitMix64, at now: MonotonicTime) {
         var nonces = random
-        // With a batch limit of one byte, each batch answers one query, and the others must wait.
+        // In half of the cases, limit a batch of queries to one byte. Each batch then answers one query, which forces
+        // the others to wait.
         self.queries = QueryScheduler(queries, batchBytes: nonces.next(below: 2) == 0 ? 1 : 1 << 20)
         let version: UInt16 = nonces.next(below: 4) == 0 ? 1 : ClientWire.version
         self.now = now

@@ -28,7 +28,8 @@ struct ElectionChecker {
     private var promisedUntil = MonotonicTime.zero
     /// Until when the member must not campaign, so that the candidate that it voted for has time to win.
     private var waitsUntil = MonotonicTime.zero
-    /// The peers whose pre-vote requests the member may grant in its next output.
+    /// The peers from which the member has just received a pre-vote request that it is allowed to grant. The list is
+    /// cleared once the member's replies have been checked.
     private var mayGrant: [MemberID] = []
 
     /// - Parameter now: When the member began to serve. It may have made a promise just before it restarted.
@@ -60,8 +61,9 @@ struct ElectionChecker {
     ) {
         let isLed = before.role == .leader || hasLiveLeader(in: before.hardState.term, at: now)
         let isUpToDate = request.logEnd >= before.logEnd
-        // A member with a live leader must ignore a vote request, unless it is from an up-to-date transfer target. A
-        // late request of such a target may still raise the term of a member that hears no leader.
+        // A member that is or has a live leader must ignore a vote request, unless it comes from the target of a
+        // leadership transfer whose log is up to date. A late request from such a target may still raise the term of a
+        // member that hears no leader.
         if isLed, !(request.isTransfer && isUpToDate), after.hardState != before.hardState {
             docket.note(
                 "a member that hears a live leader keeps its term and vote",

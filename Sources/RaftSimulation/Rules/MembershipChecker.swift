@@ -127,7 +127,8 @@ struct MembershipChecker {
     }
 }
 
-/// The members and voters that a configuration leads to, once everyone has caught up.
+/// The members and voters that a configuration will have once its pending change is complete and all joining members
+/// have caught up.
 private struct Goal: Equatable {
     /// Each member's address. The dictionary is only compared and searched for a unique address, so
     /// its order never matters.

@@ -40,7 +40,8 @@ struct ReadIndexChecker {
         if sentTimes.last?.round != sentRound { sentTimes.append((sentRound, now)) }
     }
 
-    /// Checks that a majority has answered a heartbeat that was sent late enough for the lease, at any allowed drift.
+    /// Checks that a leader's lease is justified. A majority must have answered a heartbeat that was sent so recently
+    /// that their promise not to vote lasts until `end`, at any allowed clock drift.
     mutating func checkLease(
         until end: MonotonicTime, among voters: Configuration, _ options: CoreOptions
     ) {

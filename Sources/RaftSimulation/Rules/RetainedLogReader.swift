@@ -32,8 +32,8 @@ struct RetainedLogReader {
         return LogIndex(bytes[4..<12].reversed().reduce(0) { $0 << 8 | UInt64($1) })
     }
 
-    /// The index of the newest snapshot up to `index` that the member offers for log shipping, if its file is intact.
-    /// Zero stands for the initial state.
+    /// Returns the index of the newest snapshot up to `index` that the member offers to a log shipping receiver, or nil
+    /// if there is none or its file is damaged. Zero stands for the group's initial state, which needs no file.
     func state(notAfter index: LogIndex) -> LogIndex? {
         guard case .success(let offer) = ask(.snapshot(notAfter: index)), offer.index <= index
         else { return nil }

@@ -13,14 +13,17 @@ final class RetentionChecker: GroupPart {
         var hold: LogHold
         /// The highest log index that the member's status has shown for this retention hold in this incarnation.
         var shownIndex: LogIndex = .zero
-        /// True once the member has stored the retention hold while it had all the entries that the hold needs.
+        /// True once the member has stored the retention hold while it had all the entries that the hold needs. From
+        /// then on, it may lose them only for an allowed reason.
         var isPromised: Bool = false
-        /// True once the member has offered a snapshot from which the hold's receiver could start.
+        /// True once the member has offered a snapshot from which the log shipping receiver that placed this retention
+        /// hold could start.
         var hasState: Bool = false
-        /// True if the member may drop the held data: it has had a retention budget, a full disk or
-        /// a lost file since the hold was placed.
+        /// True if the member may delete the entries and snapshots that this retention hold protects. That is so if it
+        /// has had a retention budget, a full disk or a lost file since the hold was placed.
         var mayLose: Bool = false
-        /// True if the member has restarted since the hold was placed, so its report of deleted data may have been lost.
+        /// True if the member has restarted since the retention hold was placed. If it has deleted data that the hold
+        /// needs, its report of that may have been lost in the restart.
         var hasRestarted: Bool = false
     }
 
@@ -29,14 +32,16 @@ final class RetentionChecker: GroupPart {
     private var released: [String] = []
     private var life: Int = 0
     private var destroyedFiles: Int = 0
-    /// Until when a full disk excuses deleting retained files. The member notices free space only at its next attempt,
-    /// up to a second after a refused write.
+    /// Until this time, the member may delete files that it retains for log shipping, because its disk is or recently
+    /// was full. It notices free space only at its next write attempt, up to a second after a refused one.
     private var shortageEnd: MonotonicTime?
     private var faults: (errors: Int, shortages: Int, damagedFiles: Int) = (0, 0, 0)
-    /// The member's files and log base at the last retention check that found nothing missing.
+    /// The names of the member's log and snapshot files, and its log's base index, at the last check that found all
+    /// retention holds satisfied. A hold that was satisfied is checked again only if these change.
     private var verified: (files: [String], base: LogIndex?) = ([], nil)
-    /// For each discrepancy that the member's next review of its retained files may still correct: when it was first
-    /// seen, and at how many checks.
+    /// The discrepancies between the member's retained files and its retention holds, each with when it was first seen
+    /// and in how many checks. They are tolerated for a while, because the member's next review of those files may
+    /// correct them.
     private var findings: [String: (since: MonotonicTime, count: Int)] = [:]
     private var currentFindings: Set<String> = []
 
@@ -65,7 +70,7 @@ final class RetentionChecker: GroupPart {
         return .release(name)
     }
 
-    /// Stops checking the member's current retention holds. The next check releases them.
+    /// Stops checking the member's current retention holds. The checker's next pass tells the member to release them.
     func forgetClaims() { claims = [] }
 
     /// Updates what is expected of each retention hold, for the faults that were injected since the last call.
@@ -132,7 +137,8 @@ final class RetentionChecker: GroupPart {
         let hasChanged: Bool = files != verified.files || base != verified.base
         var lost: [String] = []
         for position in claims.indices {
-            // A restart may bring back an earlier index of a hold, so advance the hold again, as a receiver would.
+            // After a restart, the member may have an older stored index for a retention hold. So advance the hold
+            // again, as a log shipping receiver would.
             if claims[position].shownIndex == .zero, claims[position].hasRestarted {
                 changes.append(.advance(claims[position].hold))
             }
@@ -178,7 +184,8 @@ final class RetentionChecker: GroupPart {
         guard claim.isPromised || status.holds.contains(hold) else { return true }
         let mayBeUnreported: Bool = claim.mayLose && claim.hasRestarted
         if let missing = reader.firstMissing(after: hold.index, &random) {
-            // A new hold may lack entries, because a compaction that was already in flight may have deleted them.
+            // Missing entries are allowed in two cases. If the retention hold is new, a compaction that was already in
+            // flight may have deleted them. Or the member was allowed to delete them, and a restart lost its report.
             if !claim.isPromised || mayBeUnreported { return false }
             note("lacks entry \(missing) for \(hold.name)")
             return true

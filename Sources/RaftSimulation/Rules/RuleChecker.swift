@@ -16,10 +16,10 @@ final class RuleChecker {
     private(set) var originIndex = LogIndex.zero
     /// The incarnation in which the member was last asked to shut down.
     private var stoppedLife: Int?
-    /// The last heartbeat, until the follower is known to have accepted it.
+    /// The last heartbeat that this member has received, until it is known to have accepted it.
     ///
-    /// A follower may drop the heartbeats of a throttled leader. A heartbeat binds the follower
-    /// only if it restarts its election timer or replies.
+    /// A follower may drop the heartbeats of a throttled leader. A heartbeat obliges it to refuse other candidates only
+    /// if it restarts its election timer or replies.
     private var unansweredHeartbeat:
         (leader: MemberID, term: Term, time: MonotonicTime, promises: Bool)?
 

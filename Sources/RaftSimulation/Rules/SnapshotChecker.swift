@@ -6,14 +6,16 @@ internal import Raft
 struct SnapshotChecker {
     private let id: MemberID
     private let docket: Docket
-    /// The indexes of the snapshots after which the member need not have the log, such as those
-    /// from other members. Never iterated.
+    /// The indexes of the snapshots for which the member need not keep the following log entries, such as snapshots
+    /// that it has received from other members. Never iterated.
     private var received: Set<LogIndex> = []
-    /// The offset after the last part of a snapshot that the member has accepted.
+    /// The byte offset at which the last accepted part of an incoming snapshot ends.
     private var nextOffset = 0
-    /// The index that a snapshot must cover while the member waits for repair.
+    /// While the member repairs a damaged log or state, the lowest last index that a snapshot from a peer must have to
+    /// replace what was lost.
     private var neededIndex = LogIndex.zero
-    /// The index that a requested snapshot must cover; nil if none is outstanding.
+    /// The index that the member's next snapshot must cover, because the simulated operator has requested one; nil if
+    /// no request is outstanding.
     private var requestedIndex: LogIndex?
     /// The number of parts of incoming snapshots that the member has accepted.
     private(set) var acceptedParts = 0
@@ -24,8 +26,8 @@ struct SnapshotChecker {
 
     mutating func beganRepair(needing index: LogIndex) { neededIndex = index }
 
-    /// Lowers the index that a repair snapshot must cover to the one that the member has requested. Without a leader, a
-    /// member needs a snapshot only for the entries that it cannot fetch.
+    /// Records that a member which repairs its log has asked for a snapshot through `index`, which the checker then
+    /// treats as enough. Without a leader, the member needs a snapshot only for the entries that it cannot fetch.
     mutating func asked(through index: LogIndex) { neededIndex = min(neededIndex, index) }
 
     // MARK: Requests
@@ -107,8 +109,8 @@ struct SnapshotChecker {
             expected: "the member reports the damage")
     }
 
-    /// Records that the member's newest snapshot file was deleted. The member does not know that, so it need not keep
-    /// the log after the older snapshot.
+    /// Records that a fault has deleted the member's newest snapshot file. The member still counts on that snapshot, so
+    /// it need not keep the log entries after the older one.
     mutating func lostNewest(in files: SnapshotFiles) { received.formUnion(files.indexes) }
 
     /// Checks that a compaction keeps all entries after each snapshot that the member wrote and still has.

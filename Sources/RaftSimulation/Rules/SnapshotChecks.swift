@@ -82,7 +82,8 @@ final class SnapshotChecks: GroupPart {
         guard let manifest = files.manifest(at: index) else { return }
         mark(.manifestWritten)
         member.largestContentBytes = max(member.largestContentBytes, snapshot.byteCount)
-        // The member may delete its previous snapshot if only that keeps more than two small value files on the disk.
+        // A member normally keeps two snapshots. It may delete the previous one if that is damaged, or alone keeps more
+        // data on the disk than two value files of the smallest size hold.
         guard files.indexes == [index], let previous = earlier.last(where: { $0 < index }),
             let smallest = member.values.directory?.options?.fileBytes.lowerBound
         else { return }
@@ -95,7 +96,8 @@ final class SnapshotChecks: GroupPart {
         }
         mark(.previousSnapshotDropped)
         earlier = []
-        // The new snapshot will be added to `ownSnapshots` afterwards, unless it replaces one of the same index.
+        // The count of the member's own snapshots must not include the deleted one. The new snapshot is counted later,
+        // unless it replaces one of the same index.
         member.ownSnapshots = min(member.ownSnapshots, index == member.snapshots.last ? 1 : 0)
     }
 
@@ -131,17 +133,19 @@ final class SnapshotChecks: GroupPart {
         member.snapshotBytes = byteCount
         // A snapshot at the same index replaces the previous one, and frees no log.
         guard index != member.snapshots.last else { return }
-        // While a full disk holds up the log, snapshots can overtake it. They have no segments to delete yet.
+        // While a full disk blocks log writes, snapshots can cover entries that are not durable in the log yet. Such a
+        // snapshot makes no segment deletable, so it does not count here.
         let previous: LogIndex = member.snapshots.last ?? .zero
         member.snapshots.append(index)
         guard let durable = member.replica?.glance().durableIndex, durable > previous else {
             return cover(.snapshotOvertookLog)
         }
         member.compactingSnapshots.append(index)
-        // The number of snapshots for which the log may be kept for a slow follower. Snapshot manifests are frequent,
-        // so the log is kept until it is as large as the state that they describe.
+        // The number of snapshots that may pass before old log entries must be deleted, since a slow follower may need
+        // them. Manifests are written often, so also allow the log to grow as large as the state that they describe.
         let count = 8 + member.largestContentBytes / max(1, profile.options.snapshotLogBytes)
-        // A further part of the log, up to a 16th of the state's size, may stay for members that return.
+        // The member may keep more of the log, up to a 16th of the state's size, so that a peer that was briefly away
+        // can catch up without a snapshot.
         let kept: Int = member.largestContentBytes / 16
         func logBytes(through index: LogIndex) -> Int {
             group.checks.logs.committed[Int(index.rawValue)].mark.logBytes

@@ -11,9 +11,9 @@ struct StateCorruption {
     private let docket: Docket
     /// The first entry after which the corrupted member's state is wrong.
     private let firstIndex: LogIndex
-    /// The indexes of the victim's corrupt snapshots. Never iterated.
+    /// The indexes of the snapshots that the corrupted member took while its state was corrupt. Never iterated.
     private var snapshots: Set<LogIndex> = []
-    /// True while the state in the victim's memory is corrupt.
+    /// True while the corrupted member's in-memory state is still corrupt.
     private(set) var isActive = true
     /// True once the corrupted member has reported that its state checksum differs from the majority's.
     private(set) var isDetected = false
@@ -42,8 +42,8 @@ struct StateCorruption {
         if member == victim { snapshots.remove(index) }
     }
 
-    /// Records that the corrupted member is killed during its rebuild. If it has not put its corrupt snapshots aside
-    /// yet, it has to detect the corruption again.
+    /// Records that the corrupted member is killed while it rebuilds its state. If it has not renamed its corrupt
+    /// snapshots to `*.damaged` yet, it has to detect the corruption again.
     mutating func interruptRebuild() {
         if isActive { isDetected = false }
     }

@@ -62,7 +62,8 @@ package struct ScriptResult: Sendable {
     package var acknowledged: Int = 0
     /// Named counts that the command line adds up over all seeds and prints in its summary line.
     package var totals: [(name: String, count: Int)] = []
-    /// How often each of the script's coverage points was reached. They replace the built-in points for a single group.
+    /// How often each of the script's coverage points was reached. The coverage report lists them instead of the
+    /// simulator's built-in points, which describe a single Raft group.
     package var points: [(name: String, count: Int)] = []
     /// For each optional feature of the script, whether it has had an effect in the run.
     package var features: [(name: String, isExercised: Bool)] = []

@@ -20,8 +20,9 @@ extension SimulatedCluster where Machine: ~Copyable {
         group.checks.times.onReading = body
     }
 
-    /// The sum of the delivery times of the group's two slowest frames, in milliseconds. A new leader's cluster time
-    /// reaches it through two frames, so it can lag by this much.
+    /// The sum of the delivery times of the group's two slowest frames, in milliseconds. Cluster time can fall behind
+    /// by this much at an election, because it travels from the old leader to a voter, and from there to the new
+    /// leader.
     package var frameAgeMilliseconds: Int64 { Int64(group.checks.times.frameAges / 1_000_000) }
 
     /// For each host, its wall clock minus true time, in milliseconds.

@@ -19,7 +19,8 @@ struct SessionClient {
     enum Step {
         case operate(SessionOperation)
         case propose(SessionStamp)
-        /// Proposes one of the client's two commands for idempotency tokens, 0 or 1, with this token.
+        /// Proposes a command with this idempotency token. The number, 0 or 1, selects one of the two commands that the
+        /// client uses with tokens.
         case name(CommandToken, Int)
         /// Leaves the session unused for this long.
         case idle(Interval)
@@ -101,9 +102,10 @@ struct SessionClient {
                 acknowledgedThrough: acknowledged))
     }
 
-    /// Draws a command with one of a few idempotency tokens.
+    /// Chooses a step that proposes a command with one of a few idempotency tokens.
     ///
-    /// That gives a repeat, a token of another command, or a new first use after the token's window has ended.
+    /// Because tokens recur, the proposal may be a retry, a misuse of another command's token, or a new use of a token
+    /// that has expired.
     private mutating func name() -> Step {
         let bytes = [number, UInt8(random.next(below: 6))]
         let window: UInt32 = [40, 700, 3000, 60_000][Int(random.next(below: 4))]

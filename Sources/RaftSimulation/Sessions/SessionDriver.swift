@@ -7,12 +7,15 @@ final class SessionDriver: GroupPart {
     private var sessionClients: [SessionClient]
     private(set) var sessionJudge: SessionJudge
     private var tokenJudge: TokenJudge
-    /// Copies of the session and token checkers from before each entry, if the run has another cluster. A promoted
-    /// standby continues from the copies for the last entry that it received.
+    /// If the run has a second cluster: copies of the session and token checkers from before each committed entry. When
+    /// that standby cluster is promoted, its checkers continue from the copies that match the last entry that it
+    /// received.
     private var history: [(SessionJudge, TokenJudge)] = []
-    /// The workload command of each call with an idempotency token, by call number. Never iterated.
+    /// For each call that has an idempotency token, the number of the workload's command that it proposes. The key is
+    /// the call's number. Never iterated.
     private var namedCalls: [Int: Int] = [:]
-    /// By log index, the command stream of the incarnation whose session or token command was executed. Never iterated.
+    /// For each log index that executed a command with a session or an idempotency token, the command stream, and so
+    /// the member incarnation, that proposed it. Never iterated.
     private var firstStreams: [LogIndex: StreamID] = [:]
 
     override init(_ group: SimulatedGroup) {
@@ -65,8 +68,8 @@ final class SessionDriver: GroupPart {
         _ = group.requests.propose(batch, digests, on: member) { _ in .session(client) }
     }
 
-    /// Proposes a command with an idempotency token. Such commands are numbered after those of all
-    /// clients, two for each session client.
+    /// Proposes one of a session client's two commands for idempotency tokens; `which` is 0 or 1. The workload
+    /// identifies commands by client number, so these two get numbers beyond those of all real clients.
     private func propose(
         _ token: CommandToken, _ which: Int, _ client: Int, on member: SimulatedMember
     ) {

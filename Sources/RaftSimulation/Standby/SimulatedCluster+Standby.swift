@@ -6,10 +6,11 @@ extension SimulatedCluster where Machine: ~Copyable {
     /// The group's standby state, which records how it follows another cluster, after the last committed entry.
     package var standby: StandbyState { machines.reference.applier.standby }
 
-    /// Creates a second cluster with its own hosts and network, in the same virtual time. Traces
-    /// and failures use its name.
+    /// Creates a second cluster with its own hosts and network, in the same virtual time. `name` identifies it in
+    /// traces and failures.
     ///
-    /// Call it before this cluster starts. Each group may follow the group with the same id in the other cluster.
+    /// Call this method before this cluster starts. Each Raft group may be a standby of the group with the same id in
+    /// the other cluster.
     package func addCluster(_ name: String, seed: UInt64, profile: SimulationProfile)
         -> SimulatedCluster
     {

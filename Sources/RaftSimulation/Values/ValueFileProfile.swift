@@ -55,8 +55,8 @@ public struct ValueFileProfile: Hashable, Sendable {
         guard let cache = random.pick(cacheBytes),
             withoutBudgetOneIn == 0 || random.next(below: withoutBudgetOneIn) > 0
         else { return nil }
-        // Sometimes use a small total budget. The cache then gets only what the memory that cannot be evicted leaves
-        // over.
+        // Sometimes use a small total memory budget. The value cache then gets only what remains after the data that
+        // cannot be evicted.
         let total: Int = random.below(4) == 0 ? (16 << 10) << random.below(6) : 1 << 30
         var options: ValueOptions = ValueOptions(MemoryBudget(bytes: total, cacheBytes: cache))
         let largest: Int = min(max(256, fileBytes), 64 << 20)

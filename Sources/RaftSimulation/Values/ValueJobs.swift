@@ -29,8 +29,8 @@ final class ValueJobs: GroupPart {
 
     /// Damages the value files of the members other than the ``intactMember``.
     ///
-    /// A member is spared unless the intact member has stored and applied all that it has committed, so that the intact
-    /// member has the values or can compute them.
+    /// A member is damaged only if the intact member has stored and applied every entry that the member has committed.
+    /// The intact member then has the lost values or can compute them.
     private func strikeMajority(_ kind: DiskDamage.Kind, _ random: inout SplitMix64) -> Bool {
         guard let intactMember, intactMember.takesPart, let safe = intactMember.replica?.glance()
         else {
@@ -112,7 +112,8 @@ final class ValueJobs: GroupPart {
             || member.values.isActive && !member.takesPart
     }
 
-    /// Permanently stops a sole member that is about to skip a command because of a lost value.
+    /// Permanently stops the only member of a group when it is about to skip a command because a value is lost from its
+    /// disk.
     ///
     /// The reference state machine has applied that command, so the member would diverge from it.
     private func stop(_ member: SimulatedMember, beforeSkipping error: RaftError) {

@@ -34,7 +34,8 @@ struct ValueThreads {
     var isRepairing: Bool = false
     /// The bytes that value file compaction had copied for the current state machine when the last write finished.
     var compactedBytes: UInt64 = 0
-    /// How often the member has had new random value file settings. It selects the random stream for the current ones.
+    /// How many times new random value file settings have been drawn for the member. The count selects the random
+    /// stream for the current settings.
     private var drawCount: UInt64 = 0
     private let settings: SplitMix64
 

@@ -78,8 +78,8 @@ final class Upgrades: GroupPart {
         return .startAgain(after: group.losses.restartDelay(of: member))
     }
 
-    /// Handles a member that was downgraded during the bootstrap, and so must refuse a machine version that it had
-    /// announced itself. The member is upgraded again.
+    /// Handles a member that was downgraded during the bootstrap, and so must refuse an offer to bootstrap with a
+    /// machine version that its earlier program had announced. The member is upgraded again shortly afterwards.
     /// - Returns: False if that is not why it refuses the frame.
     func undoDowngrade(of member: SimulatedMember, refusing frame: Frame) -> Bool {
         guard let (_, message) = try? WireMessage.decode(frame.head, frame.tail),
@@ -98,7 +98,8 @@ final class Upgrades: GroupPart {
         let version = origin.versions.machine
         let isFirst = versionJudge.newest == nil
         let founders = members.prefix(profile.members)
-        // The program that creates a hosted group chooses its first version.
+        // The initial members must support the group's first machine version. An additional (hosted) Raft group is
+        // exempt, because the program that creates it chooses that version.
         let unable =
             isFirst && !group.isHosted ? founders.filter { !$0.hasRun(version, since: .zero) } : []
         versionJudge.founded(in: version, member: member.id, unable: unable.map(\.id))
@@ -117,9 +118,11 @@ final class Upgrades: GroupPart {
             entry, on: member.id, running: group.versions(of: member), in: version, says: said)
     }
 
-    /// Checks that every member has supported a new machine version at some time during the last election timeout.
+    /// Checks a log entry that raises the machine version: every member must have run a program that supports the new
+    /// version at some time during the last election timeout.
     ///
-    /// A leader may raise the version only if all members have confirmed it, in reply to a query that is that recent.
+    /// A leader may raise the version only if all members have confirmed their support, in reply to a query that is
+    /// that recent.
     func checkVersionRise(_ rise: LogIndex?, by leader: SimulatedMember) {
         guard rise != leader.judgedRise else { return }
         leader.judgedRise = rise

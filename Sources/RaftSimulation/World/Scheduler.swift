@@ -22,7 +22,8 @@ package final class Scheduler {
 
     /// The schedulers of further clusters, whose events this one runs between its own.
     private var others: [Joined] = []
-    /// The other cluster's scheduler that this one has joined, and that runs its events; nil if it runs them itself.
+    /// In a run with two clusters, the other cluster's scheduler, if it runs this scheduler's events too; otherwise
+    /// nil.
     private weak var first: Scheduler?
     private let eventLimit: Int
     /// The closures of the pending `task` events, by task number. Never iterated.
