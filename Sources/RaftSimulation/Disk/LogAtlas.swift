@@ -28,8 +28,8 @@ struct LogAtlas {
     private(set) var identity: [Place] = []
     /// The whole of the newest snapshot file, if there is one.
     private(set) var snapshot: Place?
-    /// For each log segment, the range from its start to the last byte that is known to be synced. Recovery must report
-    /// corruption in this range as damage, and not treat it as a torn write.
+    /// For each log segment, the range from its start to the last byte that the log's files can prove to be synced.
+    /// Recovery must report corruption in this range as damage, and not treat it as a torn write.
     private(set) var vouched: [Place] = []
     /// The individual writes within the `vouched` ranges, in which the log must report damage.
     private(set) var writes: [Place] = []
