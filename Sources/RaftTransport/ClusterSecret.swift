@@ -13,7 +13,8 @@ public struct ClusterSecret: Sendable {
     public static let minimumLength = 16
 
     let key: HMAC
-    /// Other keys that this member accepts in the proof of a peer that it dials.
+    /// Further keys, such as those of a secret that is being rotated. When this member dials a peer, the peer may
+    /// authenticate with any of them.
     private(set) var others: [HMAC] = []
 
     /// The key that earlier releases derived from the same secret file, if it differs from ``key``.
@@ -22,8 +23,8 @@ public struct ClusterSecret: Sendable {
     /// All accepted keys, with this member's own first.
     var keys: [HMAC] { [key] + (formerKey.map { [$0] } ?? []) + others }
 
-    /// Selects the key for the handshake with a dialer, by the dialer's challenge. A dialer of an earlier release
-    /// knows only the key that such releases derive from the secret file.
+    /// Selects the key with which to answer a peer that has dialed this member. The peer's challenge shows whether it
+    /// runs an earlier release, which knows only the key that such releases derive from the secret file.
     func key(for challenge: Challenge?) -> HMAC {
         challenge?.isMarked == true ? key : formerKey ?? key
     }

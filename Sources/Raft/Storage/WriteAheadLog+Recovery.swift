@@ -54,7 +54,8 @@ struct LogRecovery {
     struct End {
         /// The sync watermark: the last position that a completed sync is known to cover.
         var durable: Checkpoint
-        /// The offset at which the last valid batch ends, in the same segment as `durable`.
+        /// The offset at which the log's last valid write batch ends, in the segment that holds the sync watermark
+        /// `durable`.
         var offset = 0
     }
 
@@ -73,11 +74,13 @@ struct LogRecovery {
     private(set) var firstSegment: UInt64 = 1
     /// The segment that is being read.
     private(set) var current: UInt64 = 0
-    /// The damage that the scan has skipped; nil if no damage is tolerated.
+    /// The errors for the damaged parts of the log that recovery has skipped; nil if recovery must fail at any damage.
     var damage: [RaftError]?
-    /// The runs of entries that were readable before the damage that the scan has skipped.
+    /// The runs of consecutive entries that recovery could still read before a damaged part of the log that it has
+    /// skipped.
     var fragments: [LogFragment] = []
-    /// Whether segments may have format 1; only for a scan whose entries are not used.
+    /// Whether recovery accepts segments in the old file format 1. It is set only for a scan whose entries are not
+    /// used.
     var acceptsLegacy = false
     var hasHolds: Bool = false
 
@@ -161,10 +164,11 @@ struct LogRecovery {
         return End(durable: Checkpoint(mark: .none, state: state))
     }
 
-    /// Starts the replay at the first segment. Earlier segments may be missing only if the snapshot covers their
-    /// entries.
+    /// Starts to replay the log at the first segment that exists. Earlier segments may be missing only if the snapshot
+    /// covers their entries.
     ///
-    /// Compaction must not make a segment the first one if a later batch truncates entries that precede the segment.
+    /// The replay could not apply a truncation that reaches back before that segment. So log compaction must never make
+    /// a segment the first one if a later write batch has such a truncation.
     private mutating func begin(with first: SegmentHeader) throws(RaftError) -> End {
         guard first.base.lastIndex <= origin.last.index || damage != nil else {
             throw .damage(
@@ -234,7 +238,8 @@ struct LogRecovery {
     ) throws(RaftError) {
         let number = reader.header.life.number
         if damage != nil, let from = batch.header.truncateFrom, from <= replay.terms.base.index {
-            // The batch truncates entries that were lost to damage, so it cannot be replayed.
+            // This write batch truncates the log at an entry that was lost to damage, so it cannot be replayed. Restart
+            // the replay from the log state that the batch's header records.
             return restart(with: batch.header.state)
         }
         do throws(DecodingFailure) {

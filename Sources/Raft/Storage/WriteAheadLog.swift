@@ -42,15 +42,15 @@ package struct WriteAheadLog: Sendable {
     /// Whether ``lastSync`` is recorded in the files as the sync watermark.
     var isMarked = true
     var hasSpare = false
-    /// True if the spare segment is due at once, after a start with little free space. The attempt to prepare it shows
-    /// whether the disk is full.
+    /// True if the next (spare) segment must be preallocated at once, because the member has started with little free
+    /// space. The attempt shows whether the disk is full.
     var isSpareUrgent: Bool = false
     /// The number of bytes that the last call to `perform` has written.
     private(set) var lastWriteBytes = 0
     /// A moving average of the bytes written per call to `perform`, in which one very large write counts little.
     private(set) var averageWriteBytes: Int = 0
-    /// True after a failed sync. The segment's contents after ``lastSync`` are unknown, so the retry uses a new
-    /// segment.
+    /// True after a failed sync. The current segment's contents after ``lastSync`` are then unknown, so the write is
+    /// retried in a new segment.
     var isSegmentSpent = false
     /// The error after which the log refuses all writes, if any.
     package private(set) var failure: FileError?
@@ -58,7 +58,8 @@ package struct WriteAheadLog: Sendable {
     private var rule: PlacementRule
     private var lastJob: UInt64?
     private var scratch = ByteWriter()
-    /// The arrays that precede the scratch buffer in the next gathered write: long entries, and the bytes before each.
+    /// The byte arrays that the next vectored write puts before the bytes in `scratch`: long entries, which are not
+    /// copied, and the bytes that were buffered before each.
     private var pieces: [[UInt8]] = []
     private var pieceBytes: Int = 0
     /// The offset in the segment at which the buffered bytes will be written.

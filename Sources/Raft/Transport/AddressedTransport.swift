@@ -6,14 +6,15 @@ package protocol AddressedTransport: Transport {
     var advertisedAddress: String? { get }
     /// The longest time from the transport's start until a running peer has connected to it.
     var redialInterval: Interval { get }
-    /// A member of another cluster that has recently connected to this member as one of its own, if any.
+    /// A member of another cluster that has recently connected to this member, taking it for one of its own peers; nil
+    /// if there is none.
     var foreignCaller: Introduction? { get }
 
     /// Sets the address to advertise, unless the transport has one. It is called before the transport starts.
     func advertise(_ address: String)
 
-    /// Sets the peers as `connect(to:)` does, with a version that says how current their addresses in the log are.
-    /// See ``Member/addressVersion``.
+    /// Sets the peers as `connect(to:)` does. `version` tells how recent the log is that their addresses come from, so
+    /// that two members that disagree about an address can tell which is right. See ``Member/addressVersion``.
     func connect(to peers: [Peer], version: LogEnd)
 }
 
@@ -34,7 +35,8 @@ extension Member {
         } ?? .zero
     }
 
-    /// Advertises this member's address from `initialMembers`, if it differs from its address at bootstrap.
+    /// Makes the transport advertise the address that this member has in `initialMembers`, if that differs from the
+    /// address that it had at bootstrap.
     ///
     /// A changed address means that the data directory has been moved or copied.
     mutating func advertiseIfChanged(since founding: Founding) {
@@ -46,10 +48,10 @@ extension Member {
         actions.append(.advertise(own.address))
     }
 
-    /// Stops this process if the member has been moved to another address, so that only one process acts as the member.
-    ///
-    /// - Parameter isCertain: Whether to stop even if the process is not ready yet. Normally it does not stop then,
-    ///   because the process at the new address also learns of the move while it starts.
+    /// Stops this process if the group's configuration gives the member another address than the one that this process
+    /// advertises, so that only one process acts as the member.
+    /// - Parameter isCertain: Whether to stop even if this process is not ready to serve yet. Normally it goes on,
+    ///   because it may be the process at the new address, which also learns of address changes while it starts.
     mutating func stopIfMoved(to address: String, isCertain: Bool = false) {
         guard isReady || isCertain, address != advertisedAddress,
             replica?.core.configuration.members.count != 1

@@ -204,12 +204,14 @@ public struct TransportRefusal: Hashable, Sendable, CustomStringConvertible {
     public let cause: Cause
     /// A sentence that names the peer and the problem, without a final period.
     public let text: String
-    /// True if this member advertises another address than the one in its log, and no member has connected to it.
+    /// True if this member advertises an address that differs from its address in its own log, and no peer has
+    /// connected to it.
     package var isMisplaced: Bool = false
-    /// This member's address in the log of a peer that is not behind it, if that differs from the advertised address.
+    /// The address that the refusing peer's log has for this member, if it differs from the address that this member
+    /// advertises and the peer's log is not behind this member's.
     package var loggedAddress: String?
-    /// True if this member's advertised and logged addresses have differed for seconds, and the peer does not reach
-    /// this process at ``loggedAddress``.
+    /// True if the address mismatch is not transient: this member's advertised address has differed from
+    /// ``loggedAddress`` for seconds, and the peer does not reach this process when it dials ``loggedAddress``.
     package var isLasting: Bool = false
 
     /// Creates the reason for a refused connection.

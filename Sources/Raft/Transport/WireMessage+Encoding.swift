@@ -37,7 +37,8 @@ extension WireMessage {
         /// Block checksums or a delta for a snapshot transfer.
         /// It is sent only in answer to a part that ``SnapshotPart/takesSignatures``, or to block checksums.
         case difference = 29
-        /// Health and log repair messages are sent only to a member that ``FrameHeader/takesHealthReports``.
+        /// A health message. It and `logRepair` are sent only to a member whose frames have
+        /// ``FrameHeader/takesHealthReports`` set, because older releases do not know them.
         case health = 30
         case logRepair = 31
         /// Tells how far the leader has synced its log.

@@ -59,9 +59,9 @@ package struct Forward: Sendable, Equatable {
     package var stream: StreamID
     /// The position of this message among the sender's messages of forwarded commands in this term, starting at 1.
     package var position: UInt64
-    /// The number of commands.
+    /// The number of forwarded commands in ``bytes``.
     package var count: UInt32
-    /// Command records, back to back.
+    /// The encoded records of the forwarded commands, back to back.
     package var bytes: [UInt8]
 }
 
@@ -96,7 +96,7 @@ package struct SnapshotReceipt: Sendable, Equatable {
 /// A request for a snapshot, from a member that has lost its state or cannot continue from its log.
 package struct SnapshotRequest: Sendable, Equatable {
     package var term: Term
-    /// The snapshot must cover all entries through this index.
+    /// The requested snapshot must cover all entries through this index.
     package var needed: LogIndex
 }
 

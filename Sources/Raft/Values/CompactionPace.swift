@@ -32,7 +32,8 @@ struct CompactionPace {
 
     mutating func spend(_ bytes: Int) { credit -= bytes }
 
-    /// Whether to check now if compaction is due. It is true at most once in each interval, and never during a pass.
+    /// Returns whether it is time to check if the value files need compacting. It returns true at most once per
+    /// `checkInterval`, and never during a compaction pass.
     mutating func isTimeToCheck() -> Bool {
         guard !isActive, now >= nextCheck else { return false }
         nextCheck = now + Self.checkInterval

@@ -7,7 +7,8 @@ struct ValueChunk: Sendable {
     var bytes: [UInt8]
 }
 
-/// Owns the values that have an address but are not durable yet.
+/// The write buffer of a state machine's value files. It holds the appended values, which already have their addresses,
+/// until they are durable.
 struct ValueBuffer {
     /// The file that values are appended to; nil if the next value starts a new one.
     private(set) var activeFile: UInt32?

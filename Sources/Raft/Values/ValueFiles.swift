@@ -16,7 +16,8 @@ public final class ValueFiles {
     public internal(set) var isRestoring: Bool = false
     /// The machine version of the snapshot that the state was restored from, or the first version.
     ///
-    /// Write a new layout of manifest notes only once a machine version is active that older releases cannot run.
+    /// Use it to tell the layout of the data that you wrote with ``ManifestWriter/note(in:_:)``. Change that layout
+    /// only once a machine version is active that older releases cannot run.
     public internal(set) var restoredVersion: MachineVersion = .first
 
     let owner: ValueJob.Owner
@@ -65,8 +66,8 @@ public final class ValueFiles {
         allowance = options.budget.report(statistics, of: owner)
     }
 
-    /// Divides the write buffers, open files and remembered released addresses among the state machines that share the
-    /// memory budget.
+    /// Recomputes this state machine's limits on its write buffer, its open files and the number of released addresses
+    /// that it remembers. The state machines that share the memory budget get equal shares.
     func divideResources() {
         let count: Int = max(1, budget.stateCount)
         let chunk: Int = min(options.chunkBytes, max(32 << 10, budget.bytes / 32 / count))
@@ -103,7 +104,8 @@ public final class ValueFiles {
         return record(buffer.append(whole: bytes, newFile: owner.directory.takeNumber))
     }
 
-    /// The write buffer shares the array of a longer value, because copying it would block the event loop.
+    /// The longest value that is copied into the write buffer. For a longer one the buffer keeps the caller's array,
+    /// because copying it would block the event loop.
     private static var longestCopiedValue: Int { 8 << 20 }
 
     private func store(_ fill: (inout ByteWriter) -> Void) -> ValueAddress {
@@ -111,7 +113,8 @@ public final class ValueFiles {
             buffer.append(chunkBytes: share.chunkBytes, newFile: owner.directory.takeNumber, fill))
     }
 
-    /// Accounts for a value that has entered the write buffer.
+    /// Counts a newly appended value as live, and ends its value file if that is large enough. While a snapshot is
+    /// being restored, it also writes a full buffer to disk.
     private func record(_ address: ValueAddress) -> ValueAddress {
         ledger.grow(address.file, by: Int(address.length))
         ledger.count(address, 1)
@@ -129,7 +132,8 @@ public final class ValueFiles {
         do throws(FileError) { if failure == nil { try owner.directory.write(chunks) } } catch {
             failure = RaftError(error)
         }
-        // Drop the chunks even after a failure. The state will be discarded, and must not grow in memory until then.
+        // Drop the buffered values even if the write has failed. The state will then be discarded, and the buffer must
+        // not grow until then.
         buffer.endWrite(isDurable: true)
     }
 
@@ -273,7 +277,8 @@ public final class ValueFiles {
 
     /// Whether compaction may start to move another value now. This bounds its rate and memory.
     public var mayMove: Bool {
-        // This buffer limit is twice the one for appends, so that a flood of writes cannot starve compaction.
+        // Compaction may buffer twice as much as the state machine's own appends may, so that a flood of writes cannot
+        // starve it.
         pace.hasCredit && buffer.unwrittenBytes + loads.byteCount < 2 * share.bufferBytes
     }
 

@@ -9,7 +9,8 @@ struct ValueLedger {
         var liveBytes: Int = 0
         var isBeingCompacted: Bool = false
 
-        /// The live bytes, capped at the file's size because shared values count more than once.
+        /// The size of the file's live values, capped at the file's size because a value with several references counts
+        /// more than once.
         var usedBytes: Int { min(liveBytes, size) }
     }
 
@@ -41,7 +42,8 @@ struct ValueLedger {
         index(of: number).map { files[$0].liveBytes == 0 } ?? false
     }
 
-    /// Whether a new snapshot would free a value file, because a finished one has no live value.
+    /// Whether there is a completely written value file with no live value, which the next snapshot would allow to be
+    /// deleted.
     func hasEmptyFile(except isUnfinished: (UInt32) -> Bool) -> Bool {
         emptyFileBytes > 0 && files.contains { $0.liveBytes == 0 && !isUnfinished($0.number) }
     }
@@ -118,7 +120,8 @@ struct ValueLedger {
         }
         var deadBytes: Int = candidates.reduce(0) { $0 + files[$1].size - files[$1].usedBytes }
         if isShortOfSpace {
-            // Deleting a value file without live values needs no free space, so compact nothing while there is one.
+            // The disk is nearly full, and compaction needs space for its copies. So choose nothing while there is a
+            // value file without live values, because deleting that file frees space without copying.
             if !hasEmptyFile(except: isUnfinished) {
                 wanted = candidates.filter { files[$0].usedBytes * 8 <= files[$0].size * 7 }
             }

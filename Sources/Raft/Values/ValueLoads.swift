@@ -4,7 +4,8 @@
 struct ValueLoads {
     struct Load {
         let address: ValueAddress
-        /// An object that leads the state machine to the value if it is damaged. See ``ValueSearch/owners``.
+        /// An object of the state machine, with which it can find the value in its state if the value turns out to be
+        /// damaged. See ``ValueSearch/owners``.
         var owner: AnyObject?
         /// False if the read fails at once when the value is damaged, instead of waiting for a repair.
         var awaitsRepair: Bool = true
@@ -20,7 +21,7 @@ struct ValueLoads {
     private var loads: [Load?] = []
     private var firstNumber: UInt64 = 0
     private var finishedPrefix: Int = 0
-    /// The number of the first read that has not been handed out in a disk job yet.
+    /// The sequence number of the first background read that has not been put into a disk job yet.
     private var firstUnsent: UInt64 = 0
     /// The size of the values that are being loaded.
     private(set) var byteCount: Int = 0
@@ -31,8 +32,8 @@ struct ValueLoads {
 
     var hasUnsent: Bool { firstUnsent < nextNumber }
 
-    /// Whether the background reads with these numbers have finished. Earlier reads are ignored, because they may serve
-    /// clients and not the entry that is waiting.
+    /// Whether the background reads with these sequence numbers, which one log entry waits for, have finished. Earlier
+    /// reads are ignored, because they may only serve clients' reads.
     func hasFinished(_ numbers: Range<UInt64>) -> Bool {
         numbers.reversed().allSatisfy { $0 < firstNumber || loads[Int($0 - firstNumber)] == nil }
     }

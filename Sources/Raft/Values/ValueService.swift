@@ -19,19 +19,22 @@ final class ValueService {
     let files: ValueFiles
     /// Repairs damaged values one by one; nil unless the state machine can describe them.
     let repairs: RepairService?
-    /// A paused command that needs a lost value, from the decision to skip it until that decision is durable in the
-    /// log.
+    /// The position of a paused command that is to be skipped because it needs a lost value. It is set from the
+    /// decision to skip the command until that decision is durable in the log.
     var skippedCommand: CommandPosition?
-    /// True until the first snapshot begins, if the state came from a snapshot that holds its values itself.
+    /// True if the state was restored from a snapshot that contains its values, so that a new snapshot is due which
+    /// refers to the value files instead. It is cleared when the next snapshot begins.
     private(set) var needsManifest: Bool = false
     /// For each entry whose values are read in advance and that is not being applied yet, the numbers of its reads.
     private var preloads: Queue<(index: LogIndex, loads: Range<UInt64>)> = Queue()
-    /// How many appended value bytes must be durable before the manifest in progress is complete; nil while its parts
-    /// are still being written.
+    /// The value that the write buffer's `durableBytes` must reach before the manifest in progress is complete, so that
+    /// all values it refers to are on disk; nil while the manifest's parts are still being written.
     private var manifestEnd: Int?
-    /// The total size of the value files that the snapshot in progress no longer names, and so will free.
+    /// The total size of the value files that the snapshot in progress no longer refers to, and that it will therefore
+    /// allow to be deleted.
     private var releasedBytes: Int = 0
-    /// The positions in the sequence of all appended value bytes between which the latest snapshot stored its values.
+    /// The range of the write buffer's `appendedBytes` counter during the latest snapshot. Its length is the size of
+    /// the values that were appended while that snapshot was written.
     private var storedBySnapshot: Range<Int> = 0..<0
     private var retryAt: MonotonicTime = .zero
     /// The outcome of the last write of values, until the member has been told.
@@ -54,8 +57,8 @@ final class ValueService {
         for load in files.loads.finishAll() { load.completion(nil) }
     }
 
-    /// Creates the service for a state that is about to be restored.
-    /// - Parameter named: The value files of the snapshot; nil if it is not a manifest.
+    /// Creates the ``ValueService`` for a state machine that is about to be restored from a snapshot.
+    /// - Parameter named: The value files that the snapshot refers to; nil if it is not a manifest.
     convenience init(
         _ directory: ValueDirectory, _ options: ValueOptions, restoring named: [Manifest.File]?
     ) {
@@ -98,7 +101,8 @@ final class ValueService {
 
     // MARK: Jobs
 
-    /// Returns the new disk jobs. Reads of values that are still in the write buffer finish here, and set `hasMore`.
+    /// Returns the disk jobs for the pending reads and writes of values. A read of a value that is still in the write
+    /// buffer needs no job: it finishes here, and sets the result's `hasMore`.
     func takeWork(at now: MonotonicTime) -> ValueWork {
         var jobs: [ValueJob] = []
         var hasFinishedLoads: Bool = false
@@ -168,7 +172,8 @@ final class ValueService {
         load.completion(try? bytes.get())
     }
 
-    /// Delays the entry that has read a damaged value in advance, so that client reads continue during the repair.
+    /// If a log entry was preloading a value that turned out to be damaged, keeps that entry from beginning. Client
+    /// reads can then continue during the repair, which they cannot while an entry is partly applied.
     private func holdPreload(of number: UInt64, for value: DamagedValue) {
         guard value.failedAttempts == 0, value.heldEntry == nil, !value.waiters.isEmpty else {
             return
@@ -195,7 +200,8 @@ final class ValueService {
         }
     }
 
-    /// Protects the disk space that is reserved for freeing space: commands are refused first, then compaction stops.
+    /// Recomputes the disk space that the member must keep free to be able to take a snapshot and compact. Below that
+    /// reserve, commands that add data are refused. If not even a snapshot would fit, compaction stops too.
     private func guardReserve(of member: inout Member, at now: Moment) {
         space.reserve = ValueSpace.Reserve(
             snapshotBytes: member.replica?.snapshots.local.nextSizeBound ?? 0,
@@ -236,17 +242,18 @@ final class ValueService {
         holdsReserve = usesReserve && isDue
         if !holdsReserve { files.budget.releaseReserve(of: files.owner) }
         if isShort, files.ledger.hasEmptyFile(except: files.buffer.isUnfinished) { return true }
-        // Ask for a snapshot once compaction has emptied an unwritable file. Until then, the newest snapshot depends on
-        // repaired values that are only in memory.
+        // Ask for a snapshot once compaction has emptied a value file in which a repaired value could not be written.
+        // Until that snapshot is taken, the newest one depends on repaired values that are only in memory.
         if repairs != nil, suspects.contains(where: files.ledger.isEmptyFile) { return true }
         let freed: Int = files.ledger.emptyFileBytes - unfinished
         return needsManifest || freed - rewrittenBytes(logBytes: logBytes) > tolerated
     }
 
-    /// An estimate of the value bytes that a snapshot would store again now, unless the log has grown by as much.
+    /// Estimates how many bytes of values a new snapshot would write to value files again, which offsets the space that
+    /// it frees. It is 0 once the log has grown by as much as the last snapshot stored.
     ///
     /// A small change to a large value in memory releases the copy that the last snapshot stored. A snapshot that frees
-    /// that copy only writes another, so each such change would cause a snapshot.
+    /// that copy only writes another, so without this estimate each such change would cause a snapshot.
     private func rewrittenBytes(logBytes: Int) -> Int {
         let stored: Int = storedBySnapshot.count
         return logBytes < stored ? min(stored, files.statistics.usage.cachedBytes) : 0
@@ -258,8 +265,8 @@ final class ValueService {
 
     // MARK: Snapshots
 
-    /// False until compaction has emptied the value files suspected of damage: a new manifest would be as damaged as
-    /// the last.
+    /// Whether a snapshot may begin. If single values cannot be repaired, it waits until compaction has emptied the
+    /// value files suspected of damage, because a new manifest would refer to the same damaged files.
     var canBeginSnapshot: Bool {
         !files.options.writesManifests || repairs != nil
             || !files.owner.directory.suspects.contains(where: files.ledger.hasLiveValues)
@@ -284,14 +291,16 @@ final class ValueService {
             > max(files.ledger.liveBytes / 4, files.options.fileBytes.upperBound)
     }
 
-    /// Ends the last value file that the manifest can name, and records how many bytes must become durable first.
+    /// Called after the manifest's last part. It ends the value file that is being appended to, and records how many
+    /// appended bytes must be durable before the manifest is complete.
     func endManifest() {
         files.buffer.seal()
         manifestEnd = files.buffer.appendedBytes
         storedBySnapshot = storedBySnapshot.lowerBound..<files.buffer.appendedBytes
     }
 
-    /// Whether the manifest must wait for values to be written, before its next part or before it is complete.
+    /// Whether writing the manifest must wait for the disk: before its next part while the write buffer is full, and
+    /// after its last part until the values that it refers to are durable.
     var holdsManifest: Bool {
         guard let manifestEnd else { return files.isBackedUp }
         return files.buffer.durableBytes < manifestEnd

@@ -9,7 +9,7 @@ struct ValueSpace {
     struct Reserve {
         /// An upper bound for the size of the next snapshot, with the values that it has to store.
         var snapshotBytes: Int = 0
-        /// The space for the log entries of the commands that delete data.
+        /// The disk space kept for the log, so that commands that delete data can still be logged.
         var logBytes: Int = 0
         /// The size of the largest value file, which compaction may have to copy.
         var fileBytes: Int = 0
@@ -22,7 +22,7 @@ struct ValueSpace {
     private(set) var freeBytes: Int?
     private var isNew: Bool = false
     private var isMeasurementWanted: Bool = false
-    /// When the free space is measured again while it is short; nil before the first measurement.
+    /// When to measure the free disk space again, if the disk is nearly full; nil before the first measurement.
     private var nextMeasurement: MonotonicTime?
 
     private static var measurementInterval: Interval { .milliseconds(200) }
@@ -30,7 +30,8 @@ struct ValueSpace {
     /// Whether the free disk space is below the reserve, so that commands that add data must be refused.
     var isBelowReserve: Bool { freeBytes.map { $0 < reserve.total } ?? false }
 
-    /// Whether compaction must stop, because the snapshot after it might not fit.
+    /// Whether the free disk space is less than the next snapshot may need. Compaction must then stop, because only
+    /// that snapshot frees the compacted files.
     var isExhausted: Bool { freeBytes.map { $0 < reserve.snapshotBytes } ?? false }
 
     /// The bytes that the next compaction pass may copy without using the reserved disk space.
@@ -41,8 +42,8 @@ struct ValueSpace {
         return max(0, freeBytes - reserve.total) / 2 / max(1, memberCount)
     }
 
-    /// The bytes that a compaction pass may copy into the reserved space, which one member on the disk may use at a
-    /// time.
+    /// The bytes that a compaction pass may copy if it uses the reserved disk space. Only one of the members that share
+    /// a disk may use that space at a time.
     var reservedBytes: Int {
         min(reserve.fileBytes, freeBytes.map { $0 - reserve.snapshotBytes } ?? .max)
     }

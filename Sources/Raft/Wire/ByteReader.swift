@@ -5,7 +5,8 @@
 /// The reader that ``StateMachine/init(restoring:_:)`` receives streams the snapshot file through a
 /// small buffer. It behaves like a reader over an array of the whole state.
 public struct ByteReader: Sendable {
-    // A reader has four words, so that it is passed in registers. Every command is decoded with one.
+    // A `ByteReader` has only four words, so that it is passed in registers. That matters because one is used to decode
+    // every command.
 
     /// The whole array that is being read, or the buffered part of a stream.
     @usableFromInline var bytes: [UInt8]
@@ -13,7 +14,7 @@ public struct ByteReader: Sendable {
     @usableFromInline var next: Int
     /// The elements of ``bytes`` from ``next`` up to this index can be read.
     @usableFromInline var limit: Int
-    /// The position of ``bytes`` in the stream; nil unless the reader streams.
+    /// Where the buffer ``bytes`` lies in the stream that is being read; nil for a reader over an array.
     @usableFromInline var window: StreamWindow?
 
     /// The stream offset of the buffer's first byte; 0 for a reader over an array.

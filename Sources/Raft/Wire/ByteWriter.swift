@@ -6,7 +6,8 @@ public struct ByteWriter: Sendable {
     public var bytes: [UInt8]
     /// The first failure to encode a value, which is therefore missing from ``bytes``.
     @usableFromInline package var failure: EncodingFailure? = nil
-    /// True if the bytes become a snapshot, so that a `Codable` state must prove that it decodes again.
+    /// True if the bytes become a snapshot. A `Codable` state is then decoded again right after it is encoded, to check
+    /// that the snapshot can be loaded.
     @usableFromInline var verifiesState: Bool = false
 
     /// Why ``encode(_:)`` could not write a value, or `nil` if ``bytes`` is complete.

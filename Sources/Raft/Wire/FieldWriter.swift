@@ -17,7 +17,8 @@
 }
 
 extension ByteWriter {
-    /// Writes up to `byteCount` bytes of integers. Calling ``write(_:)`` for each one would take ten times as long.
+    /// Reserves `byteCount` bytes once, and lets `body` write integers into them. Calling ``write(_:)`` for each
+    /// integer would take ten times as long.
     @inline(__always)
     mutating func write(fields byteCount: Int, _ body: (inout FieldWriter) -> Void) {
         unsafe write(upTo: byteCount) { free in

@@ -65,7 +65,8 @@ public struct ClientSecret: Sendable {
         return secret
     }
 
-    /// Whether one key has two names, so that its clients would have the wrong identity.
+    /// Whether the same key was added under two different names, so that some of its clients would get the wrong
+    /// ``ClientIdentity/secretName``.
     var isAmbiguous: Bool {
         let codes: [HMAC.Code] = keys.map { $0.code(of: []) }
         return codes.indices.contains { names[codes.firstIndex(of: codes[$0]) ?? $0] != names[$0] }

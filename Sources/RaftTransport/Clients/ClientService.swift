@@ -132,8 +132,8 @@ public final class ClientService<Machine: StateMachine & ~Copyable>: Sendable {
         guard let tls, !tls.isOptional else {
             return "requiresClientCertificate needs TLS options whose isOptional is false"
         }
-        // Require a cluster secret even if clients and members have different CA files, because two files can lead to
-        // the same root.
+        // Require a cluster secret even if clients and members have different CA files. Both files may lead to the same
+        // root certificate, and a client's certificate would then be accepted from a peer.
         if let peers, peers.usesTLS, peers.secret == nil {
             return
                 "the members authenticate each other only by certificate, so a client's certificate might let it "

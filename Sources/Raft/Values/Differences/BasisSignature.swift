@@ -5,8 +5,8 @@
 package struct BasisSignature: Sendable {
     let seed: UInt64
     let blockBytes: Int
-    /// True once the sender has begun to compare snapshot parts with these checksums. Pages of checksums that arrive
-    /// later are ignored, because adding them would copy the tables.
+    /// True once the sender of a snapshot has begun to compare its parts with these block checksums. Checksums that
+    /// arrive later are ignored, because the reader thread then shares the tables, and changing them would copy them.
     var isSealed: Bool = false
     // The rolling checksum and the hash of each block of the receiver's snapshot, by block number.
     private var checksums: [UInt32]

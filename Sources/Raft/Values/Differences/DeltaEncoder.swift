@@ -12,8 +12,8 @@ struct DeltaEncoder {
     /// The limit on false checksum matches per search. Otherwise data with many collisions could cost a hash per byte.
     private static var maximumFalseMatches: Int { 4 }
 
-    /// A snapshot part copies from at most this many regions of the receiver's snapshot, each of `regionBlocks` blocks.
-    /// Scattered copies are slower than sending the bytes.
+    /// The delta for one snapshot part copies from at most this many regions of the snapshot that the receiver already
+    /// has. A region has `regionBlocks` blocks. Reading more scattered blocks would be slower than sending their bytes.
     private static var maximumRegions: Int { 4 }
     private static var regionBlocks: Int { 256 }
 

@@ -18,8 +18,9 @@ package enum DifferenceJob: Sendable {
         case notApplied
     }
 
-    /// - Returns: nil if a snapshot part cannot be read until a value has been repaired. The sender then retransmits
-    ///   the part.
+    /// Runs this step of a delta snapshot transfer.
+    /// - Returns: nil if a snapshot part cannot be read until a damaged value has been repaired. The member that sends
+    ///   the snapshot then tries that part again when it retransmits.
     func run(on snapshots: inout SnapshotStore) -> LogReader.Done? {
         switch self {
         case .sign(let basis, let first):
@@ -75,7 +76,8 @@ package enum DifferenceJob: Sendable {
                 bytes += repeatElement(0, count: range.count)
             }
         }
-        // Read in ascending order, because each seek in a manifest costs the read of one of its blocks.
+        // Read the ranges to copy in ascending order. If the receiver's own snapshot is a manifest, each seek costs the
+        // read of one of the manifest's blocks.
         for (source, start) in copies.sorted(by: { $0.source.lowerBound < $1.source.lowerBound }) {
             guard let copied = snapshots.bytes(source, of: basis) else { return nil }
             bytes.replaceSubrange(start..<start + source.count, with: copied)

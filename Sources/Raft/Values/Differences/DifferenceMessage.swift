@@ -10,7 +10,7 @@ package struct SignaturePage: Sendable, Equatable {
     var blockBytes: Int = 0
     /// The total number of blocks in the receiver's own snapshot; 0 asks the sender to stop sending deltas against it.
     var blockCount: Int = 0
-    /// The block number of the first element of `blocks`.
+    /// The number, within the receiver's own snapshot, of the block whose checksums come first in `blocks`.
     var first: Int = 0
     package var blocks: [BlockSignature] = []
 }

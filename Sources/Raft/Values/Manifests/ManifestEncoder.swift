@@ -7,7 +7,8 @@ struct ManifestEncoder: Sendable {
     private var blocks: [Manifest.Block] = []
     /// For each value file, the end offset of the last value that the manifest refers to. Sorted by file number.
     private var fileEnds: [(number: UInt32, end: Int)] = []
-    /// A cache of positions in `fileEnds`, indexed by the low bits of the file number.
+    /// Caches each value file's index in `fileEnds`, to avoid a search. It is indexed by the low bits of the file
+    /// number.
     private var positions: [Int] = Array(repeating: 0, count: 1024)
     private var fileBytes: Int = Manifest.headerLength
     private(set) var contentBytes: Int = 0
@@ -76,8 +77,9 @@ struct ManifestEncoder: Sendable {
         if end > fileEnds[position].end { fileEnds[position].end = end }
     }
 
-    /// Returns the rest of the file, except for the trailer that every snapshot file has.
-    /// - Returns: Those bytes, and the checksum that ends the snapshot content.
+    /// Returns the last bytes of the manifest file, including its block index, but not the trailer that every snapshot
+    /// file has.
+    /// - Returns: Those bytes, and the final checksum of the full snapshot, which has the values filled in.
     mutating func finish() -> (bytes: [UInt8], checksum: UInt32) {
         var trailer: ByteWriter = ByteWriter()
         trailer.write(UInt64(contentBytes))

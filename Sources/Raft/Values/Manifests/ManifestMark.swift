@@ -7,7 +7,8 @@
 /// follows. Numbers are varints, with seven bits per byte and the lowest bits first.
 struct ManifestMark {
     enum Kind: Int {
-        /// The address of a value that replaces the address when the snapshot is sent to a peer or a backup.
+        /// The marked bytes are the address of a value. When the snapshot is sent to a peer or a backup, the value
+        /// takes the place of the address.
         case reference
         /// The address of derived data that only this member needs, and that is left out when the snapshot is sent.
         case keptValue

@@ -19,7 +19,8 @@ public final class ManifestWriter {
         mark(.reference, in: &writer) { address.write(to: &$0) }
     }
 
-    /// Writes the address of derived data, such as an index. Other members get nothing.
+    /// Writes the address of derived data, such as an index, that only this member reads back. The snapshot that other
+    /// members and backups get contains neither the address nor the data.
     /// - Parameters:
     ///   - address: An address that has been retained at some time since the capture began.
     ///   - writer: The snapshot's writer.
@@ -44,7 +45,8 @@ public final class ManifestWriter {
         end = writer.bytes.count
     }
 
-    /// Ends a snapshot part, and returns the encoded positions of its addresses and notes.
+    /// Ends a part of the snapshot, and returns its encoded ``ManifestMark``s, which tell where the part has value
+    /// addresses and data for this member alone.
     func takeMarks() -> [UInt8] {
         end = 0
         return exchange(&marks, with: [])

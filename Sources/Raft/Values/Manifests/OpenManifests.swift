@@ -13,10 +13,12 @@ struct OpenManifests: Sendable {
     }
 
     private var open: [Open] = []
-    /// The snapshot whose read has failed. Its transfer is over, although requests in flight may open it again.
+    /// The index of a snapshot whose read has failed, so that `closeUnused()` closes its manifest. Its transfer is
+    /// over, although read requests that are in flight may open the manifest again.
     private var failed: LogIndex?
 
-    /// The value files whose verification has been requested since a read last reached the end of a snapshot.
+    /// The value files that a scrub has been asked to verify, because a snapshot read found damage in them. The set is
+    /// cleared when a read reaches the end of a snapshot.
     private var scrubbedFiles: Set<UInt32> = []
 
     /// Set by a snapshot read that fails on a damaged value which is being repaired. The manifest stays open.
@@ -58,7 +60,8 @@ struct OpenManifests: Sendable {
                 throw error
             }
             values.damage.report(address, error)
-            // Verify the whole value file now, or each further damaged value in it would cost another retransmission.
+            // Have a scrub verify the whole value file now. Otherwise the snapshot transfer would find each further
+            // damaged value in it separately, and wait for a retransmission each time.
             if scrubbedFiles.insert(address.file).inserted {
                 values.damage.report(files: [address.file])
             }
@@ -74,7 +77,7 @@ struct OpenManifests: Sendable {
         return try bytes.get()
     }
 
-    /// Closes a snapshot manifest, unless a client has read from it for a backup.
+    /// Closes the open manifest of the snapshot at `index`, unless a client is reading that snapshot for a backup.
     /// - Returns: Whether it was open.
     mutating func close(_ index: LogIndex) -> Bool {
         let count: Int = open.count

@@ -37,8 +37,8 @@ struct ValueCollector {
         return named
     }
 
-    /// Throws unless a snapshot has format 2, which holds its values itself. A later format, or one whose header is
-    /// misread, may name value files.
+    /// Throws unless a snapshot file has format 2, which contains its values instead of referring to value files. A
+    /// file with a later format or a damaged header may refer to value files, which must then not be deleted.
     private func checkHoldsItsValues(_ path: String) throws {
         let file: FileHandle = try fileSystem.open(path, .read)
         defer { fileSystem.close(file) }
@@ -53,10 +53,11 @@ struct ValueCollector {
         else { throw RaftError.damage(path, at: 0, "its format is unknown") }
     }
 
-    /// Whether the snapshot before the newest manifest keeps more than a tenth as many bytes on disk as the newest does.
+    /// Whether the previous snapshot takes much disk space of its own: more than a tenth as many bytes as the newest
+    /// snapshot, which must be a manifest, keeps on disk.
     ///
-    /// Keeping it then costs more than it is worth: both share most value files, so it only protects against damage to
-    /// the rest.
+    /// Keeping the previous one then costs more than it is worth. Both share most value files, so it only protects
+    /// against damage to the files that they do not share.
     func isPreviousCostly() throws -> Bool {
         let paths: [String] = try SnapshotStore.indexes(in: fileSystem).map(SnapshotStore.path)
         guard paths.count > 1, let newest = try Manifest(paths[0], in: fileSystem, values) else {

@@ -14,7 +14,7 @@ final class DamagedValue {
         /// The first of these peers has been asked for the value, and must reply by `until`. The others are asked next.
         case asking([MemberID], until: MonotonicTime)
         case rebuilding
-        /// The right bytes are being written over the damaged ones.
+        /// The repaired value is being written over the damaged bytes in its value file.
         case writing([UInt8])
         case finished
     }
@@ -29,19 +29,23 @@ final class DamagedValue {
     var waiters: [ValueLoads.Load] = []
     /// The time at which the reads that wait for this value fail, if the value ``isLost``.
     var waitersDeadline: MonotonicTime = .zero
-    /// The first log entry that was loading the value in advance. The entry is not applied during the first repair
-    /// attempt.
+    /// The first log entry that was preloading this value when the damage was found. Applying that entry waits until
+    /// the first repair attempt has ended.
     var heldEntry: LogIndex?
-    /// The entry that has failed on a blocking read of the value. It must not begin until the value is repaired.
+    /// The log entry that could not be applied because its blocking read of this value failed. It must not be applied
+    /// again until the value is repaired.
     var requiredBy: LogIndex?
     var failedAttempts: Int = 0
     /// True once the repair has failed for so long that reads of the value fail instead of waiting. Attempts continue.
     var isLost: Bool = false
-    /// True once a repair attempt has begun after the value was declared lost.
+    /// True once a repair attempt has begun after ``isLost`` was set. While there are peers to ask, the value is
+    /// reported as unobtainable only after such an attempt.
     var wasRetriedWhileLost: Bool = false
-    /// The peers that lack the value, and have applied more entries than this member.
+    /// The peers that have replied that they lack the value, and have applied more entries than this member. A snapshot
+    /// from one of them may take this member past an entry that needs the value.
     var peersAhead: [MemberID] = []
-    /// True if the state machine loads the value although an earlier search did not find its address in the state.
+    /// True if the state machine has asked to load this value, although an earlier ``ValueSearch`` found no reference
+    /// to its address in the state.
     var isUnlisted: Bool = false
 
     init(_ address: ValueAddress, _ error: RaftError) {
@@ -97,7 +101,8 @@ struct DamagedValues {
         all.removeAll { if case .finished = $0.stage { true } else { false } }
     }
 
-    /// Makes the next repair attempt for a released value due at once, because the state may no longer need the value.
+    /// Makes the next repair attempt due at once if the state machine has dropped a reference to a damaged value. The
+    /// attempt may find that the state no longer needs the value.
     mutating func noteRelease(of address: ValueAddress) {
         guard let value = self[address], case .due = value.stage else { return }
         (value.stage, hasChanged) = (.due(.zero), true)
@@ -122,7 +127,8 @@ struct ReleasedValues {
         }
     }
 
-    /// Returns up to two released addresses that have the length and checksum of another member's address.
+    /// Returns up to two addresses of values that this state machine has released, and that may be copies of another
+    /// member's damaged value because they have its length and checksum.
     func matching(_ other: ValueAddress) -> [ValueAddress] {
         Array(ring.filter { $0.checksum == other.checksum && $0.length == other.length }.suffix(2))
     }

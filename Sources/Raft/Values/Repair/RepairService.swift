@@ -12,7 +12,8 @@ final class RepairService {
     private var suspects: [UInt32] = []
     private var loggedCount: Int = 0
     private var repairedCount: Int = 0
-    /// How many damaged values the current scrub has found that are not tracked, because too many values are lost.
+    /// The number of the current scrub pass, and how many damaged values it has found that are not tracked for repair,
+    /// because the table already holds its maximum of lost values.
     private var untracked: (scrub: Int, count: Int) = (0, 0)
 
     /// The maximum number of damaged values to log. Further ones are not logged until all values have been repaired.
@@ -77,8 +78,8 @@ final class RepairService {
                 !hasPeers || $0.address.length > ValueMessage.maximumValueBytes
             })
         {
-            // A peer cannot send the value if it has an older release, or if the value exceeds a frame. So fall back
-            // to a repair by snapshot.
+            // No peer can send the lost value if a member runs an older release, or if the value does not fit in a
+            // frame. So stop repairing single values, and replace the whole state from a snapshot.
             directory.damage.isEnabled = false
             member.take(damage: RaftError(.logDamaged, value.error.message))
         }
@@ -122,7 +123,8 @@ final class RepairService {
         if examinedFiles.insert(file).inserted { member.findSnapshot(without: file) }
     }
 
-    /// The damaged value that keeps an entry from being applied; nil if there is none, or a repair may still come soon.
+    /// Returns the damaged value that keeps the entry at `index` from being applied, and whose repair is not expected
+    /// to succeed. Returns nil if there is no such value.
     /// - Parameter isHalfway: Whether applying the entry has begun.
     func blocker(of index: LogIndex, isHalfway: Bool) -> DamagedValue? {
         guard !files.damaged.isEmpty else { return nil }
@@ -138,7 +140,8 @@ final class RepairService {
         return awaited.allSatisfy(isHopeless) ? awaited.first : nil
     }
 
-    /// Decides how the member gets past an entry that needs a lost value.
+    /// Tries to get the member past an entry that needs a lost value, by rebuilding the state from one of its own
+    /// snapshots or by asking a peer for a snapshot.
     /// - Returns: True if nothing but skipping the command can help.
     func bypass(_ value: DamagedValue, at index: LogIndex, _ member: inout Member, at now: Moment)
         -> Bool

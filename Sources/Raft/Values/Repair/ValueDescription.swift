@@ -16,9 +16,10 @@ public struct ValueDescription {
     public var name: String
     /// Tells other members how to find the value. They pass it to ``TieredStateMachine/copies(of:)``. At most 128 KiB.
     public var locator: [UInt8]
-    /// Whether some bytes are the value, according to a hash that is independent of its CRC-32C.
+    /// Returns whether candidate bytes are the original of the damaged value. Check them with a hash that is
+    /// independent of the value's CRC-32C.
     ///
-    /// The bytes have the right length and CRC-32C, but may be malformed.
+    /// The candidate has the right length and CRC-32C, but may be malformed.
     public var isValue: ([UInt8]) -> Bool
     /// For derived data, does a bounded part of the work of computing it again.
     ///
@@ -41,15 +42,16 @@ public struct ValueDescription {
 public struct ValueCopy {
     /// Some consecutive bytes of a possible copy of the value, either in memory or in a value file.
     public enum Piece {
-        /// Bytes that were in memory.
+        /// A piece whose bytes this member has in memory.
         case bytes([UInt8])
-        /// A value in this member's value files. Its address need not be retained any more.
+        /// A piece that is stored in this member's value files. You may pass an address that you have already released.
         case stored(ValueAddress)
     }
 
     /// The pieces that contain the value, in order.
     public var pieces: [Piece]
-    /// Returns the value from the joined pieces, or `nil` if they do not contain it.
+    /// Extracts the value that another member has asked for from the concatenated bytes of ``pieces``. It returns `nil`
+    /// if they do not contain that value.
     public var select: ([UInt8]) -> [UInt8]?
 
     /// Creates a candidate for another member's lost value. This member verifies the candidate before sending it.
@@ -61,7 +63,7 @@ public struct ValueCopy {
         self.select = select
     }
 
-    /// The value, if it is among the pieces that are in memory.
+    /// The requested value, if it can be extracted from the pieces that are in memory, without a disk read.
     var cachedValue: [UInt8]? {
         var joined: [UInt8] = []
         for case .bytes(let bytes) in pieces { joined += bytes }
@@ -86,10 +88,10 @@ public final class ValueSearch {
     /// Whether all damaged values of this search have been found and described.
     public var isComplete: Bool { missing.isEmpty }
 
-    /// Shows the search an address that the state holds.
+    /// Reports one value address that the state holds to this search for damaged values.
     /// - Parameters:
     ///   - address: The address.
-    ///   - describe: Called only if it is one of the damaged values.
+    ///   - describe: Called only if the address is that of one of the damaged values.
     public func visit(_ address: ValueAddress, _ describe: () -> ValueDescription) {
         if missing.remove(address) != nil { found[address] = describe() }
     }

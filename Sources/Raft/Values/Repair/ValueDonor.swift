@@ -87,8 +87,8 @@ final class ValueDonor {
             case .stored(let address):
                 guard let files else { continue }
                 answer.loadCount += 1
-                // If this value is damaged too, fail at once. Two members could otherwise wait for each other's
-                // repairs.
+                // If the local copy is damaged too, fail its read at once instead of waiting for a repair. Two members
+                // could otherwise wait for each other's repairs.
                 files.loads.add(
                     ValueLoads.Load(address: address, awaitsRepair: false) { bytes in
                         answer.pieces?[position] = bytes

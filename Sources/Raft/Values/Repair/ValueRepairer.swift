@@ -23,7 +23,7 @@ final class ValueRepairer {
         var lost: [DamagedValue] = []
         /// The lost values that no peer can be expected to send.
         var unobtainable: [DamagedValue] = []
-        /// The number of lost values that are no longer tracked.
+        /// The number of lost values that were dropped from the table of damaged values to keep it within its capacity.
         var forgottenCount: Int = 0
         var receivedBytes: Int = 0
     }
@@ -31,7 +31,8 @@ final class ValueRepairer {
     private let files: ValueFiles
     private var output: Output = Output()
     private var search: (search: ValueSearch, values: [DamagedValue], start: LogIndex)?
-    /// The last lost value whose read has failed while the table was full. It is tracked despite the limit.
+    /// The one lost value that stays in the table of damaged values beyond the table's capacity. It is the last one
+    /// whose read failed while the table was full.
     private var surplus: DamagedValue?
     /// The peer that is asked first for a damaged value. It is the last one that has sent a value.
     private var preferredPeer: MemberID?
@@ -42,8 +43,8 @@ final class ValueRepairer {
     private static var loadTimeout: Interval { .seconds(3) }
     /// How long the read of a lost value takes to fail. The delay keeps a command that retries from spinning.
     private static var failureDelay: Interval { .milliseconds(20) }
-    /// The limit on concurrent repair attempts and on the size of their values. Values that the state machine is still
-    /// searching for do not count, and the byte limit excludes the attempt that began last.
+    /// The maximum number of concurrent repair attempts, and the total size of their values at which no further attempt
+    /// begins. Values that the state machine is still searching its state for do not count.
     private static var window: (count: Int, bytes: Int) { (64, 1 << 20) }
 
     /// The memory limit for repaired values. Above it, only values that a command waits for are repaired.
@@ -136,7 +137,7 @@ final class ValueRepairer {
     private func begin(_ value: DamagedValue, at now: MonotonicTime) {
         value.foundAt = now
         if !value.isUnlisted { output.found.append(value.error) }
-        // A blocking read has already corrected the value in memory, so it only has to be written back.
+        // If a blocking read has already corrected the value and kept it in memory, it only has to be written back.
         if let bytes = registry.patch(for: value.address) { write(bytes, for: value) }
     }
 
@@ -217,11 +218,12 @@ final class ValueRepairer {
     private func fail(_ value: DamagedValue, _ context: Context) {
         value.failedAttempts += 1
         value.heldEntry = nil
-        // The rebuild closure retains parts of the state, so release it.
+        // Release the state machine's closure for rebuilding the value, because it keeps parts of the state in memory.
         value.description?.rebuild = nil
         let doublings: Int = context.isAlone ? 9 : min(value.failedAttempts, 9)
         let pause: UInt64 = Interval.milliseconds(50 << doublings).nanoseconds
-        // Round the retry time so that values become due together, because each search may visit the whole state.
+        // Round the retry time so that the repairs of several values become due together. They then share one search of
+        // the state for their addresses, which may have to visit the whole state.
         value.stage = .due(
             MonotonicTime(nanoseconds: (context.now.nanoseconds / pause + 2) * pause))
         if value.isLost { confirmLoss(of: value, context) }
@@ -229,8 +231,8 @@ final class ValueRepairer {
         wake(at: context.now)
     }
 
-    /// Reports a lost value as unobtainable, but only after one more attempt, because the peers may have been down
-    /// before.
+    /// Reports that no peer can send a lost value. It first schedules one more repair attempt, because the peers may
+    /// have been down during the earlier ones.
     private func confirmLoss(of value: DamagedValue, _ context: Context) {
         guard !value.wasRetriedWhileLost, !context.peers.isEmpty else {
             return output.unobtainable.append(value)
@@ -259,7 +261,8 @@ final class ValueRepairer {
         guard files.damaged.lostCount > DamagedValues.capacity, value.requiredBy == nil else {
             return
         }
-        // Keep the newest value despite the limit. A paused command loads it again, and must find it marked as lost.
+        // The table of damaged values is full, so drop the previous surplus value, but keep this one. A paused command
+        // will load it again, and must find it marked as lost.
         if let last = exchange(&surplus, with: value), last !== value, last.isLost,
             last.waiters.isEmpty
         {

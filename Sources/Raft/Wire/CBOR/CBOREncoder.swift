@@ -37,7 +37,8 @@ extension ByteWriter {
 /// Holds the output of an encoder, and tracks the arrays and maps that are still open.
 final class CBORSink {
     private struct Container {
-        /// The offset of the container's head.
+        /// The offset in the output of the array's or map's CBOR head, into which the element count is written at the
+        /// end.
         let start: Int
         let major: CBOR.Major
         var count = 0
@@ -49,10 +50,10 @@ final class CBORSink {
     /// The open containers, from the outermost to the innermost.
     private var open: [Container] = []
     private var trouble: EncodingFailure?
-    /// The number of `encode(to:)` calls in progress.
+    /// The number of nested `encode(to:)` calls in progress, which is limited to prevent a stack overflow.
     private var calls: Int = 0
-    /// For each type seen, the items per element if it is a set or a dictionary.
-    /// Finding that out needs a slow dynamic cast.
+    /// Caches for each encoded type how many CBOR items make up one element: 1 for a set, 2 for a dictionary, and nil
+    /// for other types, which need no sorting. Finding that out needs a slow dynamic cast.
     private var strides: [(type: Any.Type, stride: Int?)] = []
 
     init(start: Int, deepest: Int) {
@@ -148,7 +149,8 @@ final class CBORSink {
         open[level].count += 1
     }
 
-    /// Closes the containers at `level` and deeper, and writes their element counts into their heads.
+    /// Closes the open arrays and maps at nesting depth `level` and deeper, and writes each one's element count into
+    /// its CBOR head.
     private func close(to level: Int) {
         while open.count > level {
             let container = open.removeLast()
@@ -165,9 +167,11 @@ final class CBORSink {
 
 }
 
-/// A collection whose iteration order differs between processes, so that its elements must be sorted.
+/// A set or a dictionary. Its iteration order differs between processes, so its encoded elements must be sorted for
+/// equal values to have equal bytes.
 private protocol Unordered {
-    /// The number of array items that encode one element.
+    /// The number of items in a CBOR array that encode one element: 1 for a set, and 2 for a dictionary's key and
+    /// value.
     static var stride: Int { get }
 }
 

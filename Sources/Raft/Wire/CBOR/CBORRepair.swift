@@ -18,8 +18,8 @@ final class CBORRepair {
         func hash(into hasher: inout Hasher) { hasher.combine(offset) }
     }
 
-    /// After type conversions were allowed for this many items one by one, they are allowed for all items.
-    /// Otherwise decoding a collection would take quadratic time.
+    /// Each retry of decoding allows a type conversion for one more CBOR item. After this many items, conversions are
+    /// allowed for all, because decoding a collection would otherwise take quadratic time.
     private static let maximumItems: Int = 16
 
     private var allowsAll: Bool
@@ -36,7 +36,8 @@ final class CBORRepair {
         return false
     }
 
-    /// Prepares the next decoding attempt, by allowing a type conversion for the item that was refused one last.
+    /// Prepares the next decoding attempt: allows a type conversion for the last item whose request for one was
+    /// refused.
     /// - Returns: False if the attempt would fail in the same way.
     func widen() -> Bool {
         guard let offset = lastRefused.take() else { return false }
@@ -49,7 +50,8 @@ final class CBORRepair {
         results[read].flatMap { $0 as? Result<Value, any Error> }
     }
 
-    /// Caches an item's result of decoding with type conversions, if there can be another attempt that needs it.
+    /// Caches the result of decoding an item with type conversions, so that later attempts on the enclosing value reuse
+    /// it. Once all conversions are allowed there is no later attempt, so nothing is cached.
     func keep<Value>(_ result: Result<Value, any Error>, of read: Read) {
         if !allowsAll { results[read] = result }
     }

@@ -8,11 +8,12 @@ struct CBORSkipper {
     /// The end of each container that was expensive to skip, by its offset.
     private var ends: [Int: Int] = [:]
 
-    /// The end of an array or a map is cached if skipping it again would visit this many items.
+    /// The end offset of an array or a map is cached if skipping it again would visit at least this many items.
     private static let cachedCost: Int = 64
 
-    /// Moves the reader past one item.
-    /// - Returns: The number of items that skipping it again will visit.
+    /// Moves the reader past one CBOR item and its contents.
+    /// - Returns: The cost of skipping the same item again, as a number of items to visit. It is 1 if its end is
+    ///   cached.
     @discardableResult
     mutating func skip(_ reader: inout ByteReader, depth: Int = 0) throws(DecodingFailure) -> Int {
         if let cost = reader.scan({ $0.skip(1, atMost: Self.cachedCost - 1) }) { return cost }
@@ -27,7 +28,8 @@ struct CBORSkipper {
         case .array where fits && depth < CBOR.deepest, .map where fits && depth < CBOR.deepest:
             break
         case .bytes, .text, .array, .map, .tag:
-            // `skipItems` does not recurse, so it handles any depth. It also reports malformed items.
+            // Leave all other cases, including malformed and too deeply nested items, to `skipItems`. It does not
+            // recurse, so it handles any depth, and it reports what is malformed.
             reader.seek(to: offset)
             try reader.skipItems()
             return reader.position - offset

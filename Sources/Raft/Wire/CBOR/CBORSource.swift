@@ -2,7 +2,7 @@
 
 /// An array or a map that is being read.
 struct CBORContainer {
-    /// The offset of the first element.
+    /// The offset in the input of the array's or map's first element.
     let start: Int
     let count: Int
     /// The number of containers that enclose this one.
@@ -32,13 +32,13 @@ final class CBORSource {
     ///
     /// It is nil until the first such retry.
     private var strictErrors: [CBORRepair.Read: any Error]?
-    /// True while a value that failed to decode strictly is retried.
-    /// Keys and containers then convert as with JSON, and errors are thrown as `DecodingError`s.
+    /// True while a value that failed to decode strictly is retried with type conversions. Keys and containers are then
+    /// converted as a JSON decoder would, and errors are thrown as `DecodingError`s.
     var isLenient: Bool { repair != nil }
-    /// The number of `init(from:)` calls in progress.
+    /// The number of nested `init(from:)` calls in progress, which is limited to prevent a stack overflow.
     private var calls: Int = 0
-    /// How many more elements the decoder may visit.
-    /// A type that tries alternatives could otherwise take exponential time.
+    /// How many more elements the decoder may visit before it fails. Without this limit, a type whose `init(from:)`
+    /// tries several alternatives could take exponential time.
     private var budget: Int
     /// The error for an exceeded limit on nesting or work, if any.
     /// It ends decoding even if the decoded type ignores errors.
@@ -83,12 +83,13 @@ final class CBORSource {
     }
 
     /// Decodes the value at an offset.
-    /// - Parameter isAttempt: True if this value itself is being retried with type conversions, and
-    ///   not the enclosing one.
+    /// - Parameter isAttempt: True if this call is the retry of this value with type conversions. If it is false during
+    ///   a retry, the value is a child of the one that is being retried.
     func decode<Value: Decodable>(
         _: Value.Type, at offset: Int, in level: Int, isAttempt: Bool = false
     ) throws -> Value {
-        // This stack frame exists once per nesting level. To keep it small, other work is in separate functions.
+        // This function recurses once per nesting level. To keep its stack frame small, other work is in separate
+        // functions.
         if isLenient, !isAttempt { return try decodePart(Value.self, at: offset, in: level) }
         calls += 1
         defer { calls -= 1 }
@@ -107,9 +108,10 @@ final class CBORSource {
         }
     }
 
-    /// Decodes a byte array or a large dictionary by a fast path, if the type is one.
+    /// Decodes a value, by a fast path if its type is a byte array or a large dictionary.
     ///
-    /// It is not inlined, because generic code looks up the types of its optionals on entry.
+    /// It is not inlined, because a generic caller would look up the type metadata of this function's optionals on
+    /// every entry.
     @inline(never)
     private func collection<Value: Decodable>(at offset: Int, in level: Int) throws -> Value {
         if Value.self == [UInt8].self, let value: Value = try byteArray(at: offset) { return value }
@@ -140,8 +142,8 @@ final class CBORSource {
         strictErrors?[read] = error
     }
 
-    /// Decodes a child of a value that is being retried with type conversions: strictly if that
-    /// works, and otherwise with retries of its own.
+    /// Decodes an element or a property while its enclosing value is being retried with type conversions. It tries
+    /// strict decoding first, and if that fails, retries the element itself with conversions.
     @inline(never)
     private func decodePart<Value: Decodable>(_: Value.Type, at offset: Int, in level: Int) throws
         -> Value

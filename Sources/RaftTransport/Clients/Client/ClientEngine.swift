@@ -39,11 +39,13 @@ package struct ClientEngine {
     private var stream: SealedStream?
     private var input: [UInt8] = []
     private var actions: [Action] = []
-    /// The cluster of the first member that answered. Session ids mean nothing in another one.
+    /// The cluster id of the first member that answered. The client stays with that cluster, because its session id
+    /// means nothing in another one.
     private var cluster: ClusterID?
     /// True if the client moves to another member once its requests are answered.
     private var isLeaving = false
-    /// The time since which the client has waited for the service.
+    /// When the response timeout began: at the start of connecting, at the last bytes received, or when a request was
+    /// sent while none awaited a response.
     private var waitingSince = MonotonicTime.zero
     /// The client neither connects nor sends before this time.
     private var pausedUntil: MonotonicTime?
@@ -182,7 +184,8 @@ package struct ClientEngine {
         backOff(message, at: now)
         failedConnections += 1
         if let code = failure.code { refusal = Failure(message: message, code: code) }
-        // One misconfigured member must not fail calls that another member can serve.
+        // Fail the pending calls for a permanent error only after as many connections have failed as there are
+        // addresses. One misconfigured member must not fail calls that another member can serve.
         guard failedConnections >= addresses.all.count, let refusal, let code = refusal.code else {
             return
         }

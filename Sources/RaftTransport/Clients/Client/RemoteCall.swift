@@ -26,7 +26,7 @@ package final class RemoteCall: @unchecked Sendable {
     }
 
     let type: ClientWire.Request
-    /// True if the call has no effect.
+    /// True if the call changes no state, because it is a query or a status request.
     package var isQuery: Bool { type != .command }
     package let payload: [UInt8]
     package var items: [Item] = []

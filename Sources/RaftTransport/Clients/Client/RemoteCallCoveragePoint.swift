@@ -2,7 +2,7 @@
 
 internal import SwiftRaftSupport
 
-/// A branch in which `RaftClient` handles an unknown outcome.
+/// The branches in which `RaftClient` handles a command's unknown outcome, and that the simulation should reach.
 package enum RemoteCallCoveragePoint: String, CaseIterable, Sendable {
     case serviceInDoubt, connectionEndedInDoubt, sessionEndedInDoubt, remoteCallFailedInDoubt
 }

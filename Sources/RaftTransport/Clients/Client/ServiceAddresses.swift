@@ -7,7 +7,8 @@ struct ServiceAddresses {
     private let seeds: [String]
     /// The addresses that the client was created with, followed by the other addresses in the latest member list.
     private(set) var all: [String]
-    /// The addresses at which members have answered. They take precedence over those in a service's member list.
+    /// The addresses at which this client has actually reached members. They take precedence over the addresses in the
+    /// member list that a service sends.
     private var confirmed: [MemberID: String] = [:]
     private var position = 0
     /// The leader's address, if the client should dial it next.
@@ -34,7 +35,8 @@ struct ServiceAddresses {
 
     mutating func confirm(_ member: MemberID, at address: String) { confirmed[member] = address }
 
-    /// Allows another attempt at the current leader, after an established connection has closed.
+    /// Lets the client dial the current term's leader once more, after an established connection has closed. Otherwise
+    /// it tries each term's leader only once.
     mutating func retryLeader() { followedTerm = max(followedTerm, 1) - 1 }
 
     /// Updates the known addresses from the member list and leader that the connected member has sent.

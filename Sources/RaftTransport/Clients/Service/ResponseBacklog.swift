@@ -17,8 +17,8 @@ struct ResponseBacklog {
     /// For each connection with unsent bytes, their number and when the connection counts as stalled.
     private var unsent: [Int: (byteCount: Int, stallsAt: MonotonicTime)] = [:]
     private(set) var totalBytes: Int = 0
-    /// The sum of each connection's unsent bytes above `connectionBytes`. They do not count toward the service's
-    /// limit, so that one client cannot make all others wait.
+    /// The unsent bytes that exceed `connectionBytes`, summed over all connections. They do not count toward the limit
+    /// for all connections (`serviceBytes`), so that one client cannot make all others wait.
     private var excessBytes: Int = 0
 
     private var isFull: Bool { totalBytes - excessBytes >= Self.serviceBytes }

@@ -38,7 +38,7 @@ package struct ServiceEngine {
     private var wantsStatus = false
     private var awaitsStatus = false
     /// The clients' pending requests for the cluster status. The first `statusRequestsDue` of them arrived before the
-    /// node was asked, so its next status answers them.
+    /// service last asked the node for its status, so the node's answer can be sent to them.
     private var statusRequests: [ServiceWork.Ticket] = []
     private var statusRequestsDue: Int = 0
     private(set) var backlog: ResponseBacklog = ResponseBacklog()

@@ -11,7 +11,8 @@ package struct ServiceWork {
         let byteCount: Int
         /// The size of a command in bytes, in the encoding in which it is proposed.
         var commandBytes: Int = 0
-        /// The expected size of a running command's output.
+        /// The expected size of the command's output, which counts against the limits on unread outputs while the
+        /// command runs.
         var reservedBytes: Int = 0
         /// The machine version that a command needs.
         var requiredVersion: MachineVersion = .first
@@ -72,7 +73,8 @@ package enum ServiceReply: Sendable {
             }
     }
 
-    /// The reply to a command that the node has rejected as malformed, although the service could decode it.
+    /// Creates the reply to a command that the node has rejected as malformed, although the service could decode it. If
+    /// the command needs a machine version that is not active yet, the reply says so.
     init(rejecting required: MachineVersion, active: MachineVersion?) {
         guard let active, active < required else {
             self = Self.reply(to: .malformed)

@@ -85,8 +85,8 @@ final class ServiceDriver<Machine: StateMachine & ~Copyable>: TurnTaker, @unchec
     private var now: MonotonicTime { MonotonicTime(nanoseconds: loop.now) }
 
     func turn(now _: UInt64) -> Turn {
-        // Check for a crashed query before taking the completions, so that this iteration takes all answers from
-        // before the crash.
+        // Check whether a query has crashed the node before taking the node's replies. This iteration then sends all
+        // answers from before the crash, before it fails the remaining queries.
         let culprit: Int? = crashNotice.culprit
         for id in engine.backlog.connections {
             engine.unsent(sockets[id]?.unsentBytes ?? 0, on: id, at: now)

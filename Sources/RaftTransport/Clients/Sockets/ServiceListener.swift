@@ -42,7 +42,8 @@ final class ServiceListener: IOHandler, TurnTaker {
     ) {
         self.loop = loop
         self.accepted = accepted
-        // The hint is longer than a client protocol hello, so a client without TLS rejects it at once.
+        // A client that connects without TLS is sent the `hint` text. The text is longer than a hello of the client
+        // protocol, so the client rejects it at once instead of waiting for more bytes.
         reception = tls.map {
             TLSReception(
                 $0, demand: demand, loop: loop, hint: "this client service requires TLS\n",
