@@ -19,8 +19,9 @@ struct SimulatedFile {
     var unreadable: [Range<Int>] = []
     /// The range of each write in the last sync that wrote data. Writes of only zeros do not count as data.
     private(set) var synced: [Range<Int>] = []
-    /// The writes in which the log must report damage instead of assuming a torn write: those of syncs before the last,
-    /// and those that were synced before the file was renamed. See ``LogAtlas``.
+    /// The byte ranges of the writes that recovery can prove were durable, so that it must report damage to them
+    /// instead of assuming a torn write. They were synced before the last sync, or before the file was renamed. See
+    /// ``LogAtlas``.
     private(set) var vouched: [Range<Int>] = []
 
     mutating func change(_ change: Change) {
@@ -46,7 +47,8 @@ struct SimulatedFile {
         synced = written
     }
 
-    /// Records that the file was renamed. Damage to what was synced before can no longer pass for a torn write.
+    /// Records that the file was renamed. From now on, recovery must report damage to everything synced so far, and may
+    /// not mistake it for a torn write.
     mutating func named() {
         vouched += synced
         synced = []
@@ -104,8 +106,8 @@ extension SimulatedFile {
                 isLost = true
                 guard case .write(let offset, let bytes) = change else { continue }
                 longest = max(longest, offset + bytes.count)
-                // If a prefix of the changes survives, only the next write was in progress, so only
-                // that write can be torn.
+                // If the crash policy keeps a prefix of the unsynced changes, only the first write after that prefix
+                // was in progress, so only that write can be torn.
                 guard policy.survival == .anySubset || slot == prefix else { continue }
                 if let torn = policy.tornSectors {
                     tear(offset, bytes, torn, policy.sectorLength, &random)

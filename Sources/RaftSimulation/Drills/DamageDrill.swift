@@ -27,7 +27,8 @@ package struct DamageDrill {
         startAll()
     }
 
-    /// Stops all members, and damages the logs or snapshots of all but one. Mostly no leader is left to repair them.
+    /// Kills all members, and damages the logs or snapshots of up to all but one. In most runs the members must then
+    /// repair them without a leader.
     package func damageLogs() {
         // Make the members' snapshots end at different entries, with short logs of several terms after them.
         for _ in 0..<drill.random.below(4) {
@@ -174,8 +175,9 @@ package struct DamageDrill {
         }
     }
 
-    /// Damages the write that holds the last entry of the newest snapshot, or one of the two entries after it.
-    /// - Returns: False if no such damage can be repaired.
+    /// Damages the log near the newest snapshot's index: the write that holds the snapshot's last entry, or one of the
+    /// two entries after it.
+    /// - Returns: False if there is no such damage that the members could repair.
     private func damageBesideSnapshot(_ member: SimulatedMember) -> Bool {
         guard let log = trialStart(member, member.disk.clone()) else { return false }
         let index: LogIndex = log.origin.last.index + (drill.flip() ? 1 : drill.random.below(3))

@@ -154,7 +154,9 @@ extension SimulatedCluster where Machine: ~Copyable {
     }
 
     private func runRepairRounds(_ drill: Drill) {
-        // Skip the damage if the state machine reads its state from the snapshot file, because it would fail with it.
+        // Skip the drills that damage files if the state machine reads its state from the snapshot file, because
+        // damaging that file would make it fail. Also skip them if the profile already damages a majority's value
+        // files.
         guard Machine._disk == nil, !group.profile.valueFiles.damagesMajority else { return }
         var random: SplitMix64 = SplitMix64(seed: seed).split("repair rounds")
         for round in 0..<group.profile.repairRounds {

@@ -29,7 +29,8 @@ struct Maintenance {
             group.snapshots.requestSnapshot(on: member)
             group.loops.plan(member, after: .milliseconds(0))
         }
-        // Sometimes pause only briefly, so that the next request finds this snapshot in progress, or no new entry.
+        // Sometimes wait only briefly before the next snapshot request, so that it arrives while this snapshot is in
+        // progress, or before any new entry is applied.
         let limit = random.below(3) == 0 ? 3_000_000 : longestPause
         return Interval(nanoseconds: 1 + random.next(below: limit))
     }

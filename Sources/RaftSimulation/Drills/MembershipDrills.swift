@@ -22,7 +22,8 @@ struct MembershipDrills {
             for: group)
         let change: MembershipChange =
             drill.isVoter(subject) && drill.flip() ? .demote(subject.id) : .remove(subject.id)
-        // In some runs the leader exits while the change is in doubt. The term decides, so that no random draw changes.
+        // In one run in three, a disk error makes the leader exit while the membership change is uncommitted. The term
+        // decides that instead of a random draw, so that later draws stay the same.
         if term.rawValue.isMultiple(of: 3) {
             group.faults.strike(
                 .failDisk(target, .sync, .inputOutput, downFor: .milliseconds(10)), for: group)

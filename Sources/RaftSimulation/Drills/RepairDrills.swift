@@ -15,7 +15,8 @@ struct RepairDrills {
     /// A follower's log or newest snapshot is damaged, and the follower restarts.
     func damageMember() {
         guard let leader = drill.leader, let victim = pickVictim(besides: leader) else { return }
-        // Repeat a snapshot at the same index. That must not make the member delete the log after its earlier snapshot.
+        // Take up to two snapshots with no entry in between. A repeated snapshot at the same index must not make the
+        // member delete the log that follows its older snapshot.
         for _ in 0..<drill.random.below(3) { drill.snapshot(victim) }
         if drill.flip() { drill.snapshot(leader) }
         if drill.flip() { drill.transfer(without: victim) }
@@ -24,7 +25,8 @@ struct RepairDrills {
         if drill.random.below(3) == 0, mayDamageLeader, damage(victim, .rot, .snapshot) {
             group.snapshots.checkBackup(of: victim, &drill.random)
             if drill.flip() {
-                // A full disk must not make the member delete the only intact snapshot.
+                // The member's newest snapshot is now damaged. Fill its disk, which must not make it delete the older
+                // snapshot, its only intact one.
                 group.faults.strike(
                     .fillDisk(.member(victim.id), .everything, lasting: .seconds(1)), for: group)
                 drill.transfer(without: victim)
@@ -45,7 +47,8 @@ struct RepairDrills {
         group.supervisor.crash(victim, .kill)
         drill.transfer(without: victim)
         drill.snapshot(leader)
-        // A restart begins a new segment, so that the next snapshot can delete the earlier ones.
+        // Restart the leader after a pause. A restart begins a new log segment, so that the next snapshot can delete
+        // the earlier segments, which hold the entries that the stopped follower lacks.
         group.scheduler.run(for: .milliseconds(200))
         drill.restart(leader, without: victim)
         if drill.leader === leader { drill.transfer(without: victim) }
@@ -75,7 +78,8 @@ struct RepairDrills {
             let (_, fault) = drill.random.pick(
                 Maintenance.interruptions(of: victim.id, &drill.random))
         {
-            // A pending read keeps a member that shuts down running for a while.
+            // Start a read, so that the member keeps running for a while if the fault asks it to shut down: it waits
+            // for pending reads.
             _ = group.requests.read(.linearizable, on: victim, for: .probe)
             group.scheduler.run(for: Interval(nanoseconds: drill.random.next(below: 200_000)))
             group.faults.strike(fault, for: group)

@@ -63,7 +63,8 @@ struct RestartDrills {
         }
         for member in members { group.supervisor.start(member) }
         group.scheduler.run(for: .seconds(1))
-        // Require a repair only if a quorum is left. A member does not start if the end of its log is damaged.
+        // Require a repair only if the members that are still healthy are a quorum. The others have refused to start,
+        // because the end of their log is damaged.
         guard group.checks.logs.decides(drill.healthy.map(\.id)) else { return }
         drill.converge("damaged logs are repaired without a leader")
     }

@@ -11,7 +11,8 @@ final class RetentionDrill: GroupPart {
     private var lastNumber: Int = 0
 
     func start() {
-        // Place no retention holds if a script's servers have their own, or if skipped commands may delete snapshots.
+        // Place no retention holds if the workload is a script, whose servers place their own. Also place none if
+        // commands crash members, because skipping such a command may delete snapshots.
         guard profile.receivers > 0, !machines.isScripted, profile.crashingCommands == 0 else {
             return
         }
@@ -71,7 +72,8 @@ final class RetentionDrill: GroupPart {
             switch random.below(32) {
             case 0: changes.append(checker.release(hold.name))
             case 1, 2:
-                // A receiver's delayed report of an earlier log position must not move its retention hold back.
+                // Send an outdated hold at an earlier index, as a delayed request of a log-shipping receiver would. It
+                // must not move the existing hold back.
                 let earlier: LogIndex = LogIndex(hold.index.rawValue / 2)
                 changes.append(
                     .advance(LogHold(hold.name, after: earlier, needsState: hold.needsState)))

@@ -81,9 +81,9 @@ extension SimulatedDisk {
                 case .rot, .unreadable: random.below(2) == 0 ? atlas.vouched : atlas.writes
                 case .lostWrite, .misdirectedWrite: atlas.writes
                 }
-            // Prefer the last write: it determines where the log ends, and its damage is most
-            // easily mistaken for a torn write. Next, prefer the first write of the last segment,
-            // which copies the data that was in doubt at startup.
+            // Prefer to damage the log's last write: it determines where the log ends, and its damage is most easily
+            // mistaken for a torn write. Next, prefer the first write of the last segment, into which recovery copied
+            // the data that may not have been synced before the restart.
             let place =
                 switch random.below(4) {
                 case 0, 1: places.last
@@ -118,8 +118,8 @@ extension SimulatedDisk {
             }
         case .lostWrite: loseWrite(path, place.range)
         case .misdirectedWrite:
-            // The write lands in a large enough range that holds either log data known to be
-            // durable, or no live data.
+            // Choose where the misdirected write lands: a large enough range that holds either log data that recovery
+            // knows to be durable, or no live data.
             let rooms = (atlas.vouched + atlas.unused).filter {
                 $0.range.count >= place.range.count && $0 != place
             }

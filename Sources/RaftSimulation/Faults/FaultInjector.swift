@@ -5,8 +5,8 @@ internal import Raft
 /// Owns a group's schedule of faults, and injects them.
 final class FaultInjector: GroupPart {
     private(set) var schedule: [DatedFault] = []
-    /// While a fault is injected: the member whose host a fault aimed at `.leader` hits. That host
-    /// runs the leader of the targeted Raft group.
+    /// Overrides the member that `FaultTarget.leader` resolves to, only while a fault is being injected. It is the
+    /// member on the host that runs the leader of the Raft group at which the fault is aimed.
     private(set) var aimedLeader: SimulatedMember?
 
     /// Schedules faults at times relative to now.
@@ -81,7 +81,8 @@ final class FaultInjector: GroupPart {
             return group.troubles.planCrash(
                 of: group.resolve(target), kind, within: limit, downFor: time)
         case .fallReading(let limit, let time):
-            // The fault is only armed here. The partitions that it triggers are counted when they occur.
+            // This only arms the fault, so report no effect yet. The partitions that it later triggers are counted when
+            // they occur.
             group.troubles.plannedFall = PlannedFall(until: now + limit, reading: time)
             return false
         case .wipe(let target, let time):
@@ -110,7 +111,8 @@ final class FaultInjector: GroupPart {
                 removing: removed,
                 turning: turned)
         case .upgrade(let target, let change, let time):
-            // A spare host is upgraded too, or it would later join with an old program.
+            // Look the member up directly, because `resolve` may redirect a fault away from a spare, which is not in
+            // the group yet. A spare must be upgraded too, or it would later join with an old program.
             let named: SimulatedMember? = members.first { target == .member($0.id) }
             return group.upgrades.upgrade(named ?? group.resolve(target), by: change, downFor: time)
         }

@@ -56,7 +56,8 @@ extension FaultProfile {
                     : .clog(from: follower, to: .leader, lasting: lasting(heldUp))
             ),
             (0, .partition(.quorumLoss(.leader, keeping: some), lasting: lasting(alone))),
-            // The others have not elected a new leader yet, so `.leader` is still the same member.
+            // Also delay the cut-off leader's messages to the follower. The other members have not elected a new leader
+            // by then, so `.leader` is still the same member.
             (
                 cutOff,
                 .clog(
@@ -95,7 +96,7 @@ extension FaultProfile {
         let anybody = FaultTarget.member(random.pick(members) ?? members[0])
         let target = random.next(below: 4) == 0 ? anybody : .leader
         let some = members.filter { _ in random.next(below: 2) == 0 }
-        // Half of the faults last about as long as the others need to elect a new leader.
+        // In half of the cases, the fault lasts about as long as the other members need to elect a new leader.
         let time: Interval =
             random.next(below: 2) == 0
             ? .milliseconds(100 + random.next(below: 900))

@@ -89,7 +89,7 @@ extension FaultProfile {
     private func drawStorm(
         at time: Interval, _ members: [MemberID], _ random: inout SplitMix64
     ) -> [DatedFault] {
-        // One series of repeated crashes in four happens during the cluster's bootstrap.
+        // One time in four, move the series of crashes to the first 300 ms of the run, during the cluster's bootstrap.
         var time = random.next(below: 4) == 0 ? random.next(below: 300_000_000) : time.nanoseconds
         guard let member = random.pick(members) else { return [] }
         return (0..<3 + random.next(below: 5)).map { _ in

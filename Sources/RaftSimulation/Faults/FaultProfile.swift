@@ -47,7 +47,8 @@ public struct FaultProfile: Hashable, Sendable {
         case leaderChurn
         /// A follower crashes twice in a row, while its leader cannot hear from it.
         case lapse
-        /// A former leader returns with the longest log, is elected again, and then fails.
+        /// A former leader returns with the longest log and is elected again. It is then deposed while it reads entries
+        /// from disk for its followers.
         case setback
         /// A disk stalls.
         case diskStall

@@ -14,7 +14,7 @@ final class ForgedMessages: GroupPart {
         writer.overwrite(UInt64.max >> world.nemesis.next(below: 12), at: place)
         let lie = Frame(peer: frame.peer, channel: frame.channel, bytes: writer.bytes)
         member.lies.append(lie.bytes)
-        // Keep the original time of sending, because any cluster time in the frame is as old as the original.
+        // Give the forged frame the original frame's time of sending, because any cluster time in it dates from then.
         group.loops.input(.transport(.received(lie), sent: sent), to: member)
         return true
     }

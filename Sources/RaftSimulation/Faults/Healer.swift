@@ -17,11 +17,12 @@ final class Healer: GroupPart {
             if core.contains(where: { $0 === member }) {
                 mend(member)
             } else if member === group.values.intactMember {
-                // Always heal the only member with undamaged value files, because the others may need its values.
+                // Always heal the one member whose value files the simulator has left undamaged, because the others may
+                // need its values for their repairs.
                 mend(member)
             } else if member.trouble.loss != nil {
-                // No liveness is required of a member that has lost data. It runs so that its
-                // safety is still checked.
+                // Heal a member that has lost data too. It is not required to make progress, but it must run so that
+                // the safety checks still cover it.
                 mend(member)
             } else {
                 leaveBroken(member)
@@ -37,7 +38,7 @@ final class Healer: GroupPart {
             for member in hosted { unstall(member) }
         }
         resume(member)
-        // A requested shutdown may be in progress. If so, the member must restart after it.
+        // The member may be in the middle of a graceful shutdown. If so, make it restart 10 ms after it has stopped.
         member.downAfterStop = .milliseconds(10)
         switch member.state {
         case .down: group.supervisor.start(member)
@@ -94,7 +95,8 @@ final class Healer: GroupPart {
         let all = Breakage.allCases
         var breakage = all[Int(world.nemesis.next(below: UInt64(all.count)))]
         // Pause a leader or a candidate instead of stalling its disk. A leader with a stalled disk could keep leading
-        // without accepting anything, and so could a candidate that is elected with what is already on its disk.
+        // without accepting any command, and so block the healed members. So could a candidate whose term and vote are
+        // already on disk, once it is elected.
         if breakage == .stalled {
             switch member.standing?.role {
             case .leader?, .candidate?: breakage = .paused

@@ -72,10 +72,11 @@ final class LossLedger: GroupPart {
             }
         case .damaged?:
             let paths = member.trouble.damagedPaths
-            // An I/O error counts as finding the damage only if no transient error was injected. Such an error may have
-            // hit the intact copy of the data, and the next start decides then.
+            // An I/O error counts as detection of the injected damage only if no transient disk error was injected too.
+            // A transient error may have hit an intact copy of the data, so the verdict then waits for the next start.
             let isUnreadable: Bool = incidents.failedReads > 0 && incidents.failedOperations == 0
-            // The error for a value that the log needs has no offset if the read has failed.
+            // An error about damage normally names a byte offset. The exception is a failed read of a damaged value
+            // that a log entry needs, so recognize that case by the file's name.
             let needsUnreadableValue: Bool =
                 incidents.failedReads > 0
                 && member.trouble.damagedValues.contains { error.message.hasPrefix("read \($0)") }
@@ -110,7 +111,8 @@ final class LossLedger: GroupPart {
     func noteWhole(_ member: SimulatedMember) {
         guard case .damaged? = member.trouble.loss else { return }
         mark(.damageHarmless)
-        // A process that reloads its log does not read the identity file again, so check that file separately.
+        // The damage may still be undetected. In particular, a running process that reloads its log does not read the
+        // identity file again, so check that file separately.
         guard !member.disk.hidesSomething, (try? Founding.load(from: member.disk.clone())) != nil
         else { return }
         // Recovery does not read value files, so damage to them may still be undetected.
@@ -127,8 +129,8 @@ final class LossLedger: GroupPart {
     }
 
     private func verdictOnDamage(_ error: RaftError, _ member: SimulatedMember) -> Verdict {
-        // Once a member has written two snapshots, its log also continues the older one. So it must
-        // survive damage to a single snapshot.
+        // Once a member has written two snapshots of its own, it keeps the log from the older one on, and can start
+        // from either. So damage to a single snapshot is no excuse for exiting.
         if case .damaged(let paths)? = member.trouble.loss, member.ownSnapshots > 1,
             Set(paths).count == 1, isOnlyDamagedSnapshot(paths[0], of: member)
         {
@@ -143,12 +145,13 @@ final class LossLedger: GroupPart {
         return .lost
     }
 
-    /// Whether a file is a member's only damaged snapshot. A start reads only the newest intact snapshot, so it can
-    /// succeed although the other one is damaged.
+    /// Whether a file is a member's only damaged snapshot. The other snapshot may have been damaged earlier without
+    /// being noticed, because a member reads only its newest intact snapshot at startup.
     private func isOnlyDamagedSnapshot(_ path: String, of member: SimulatedMember) -> Bool {
         path.hasPrefix("snapshots/")
             && !member.trouble.damagedPaths.contains { other in
-                // A newer damaged snapshot counts even if its file is gone, because a start has renamed it.
+                // A newer damaged snapshot counts even if its file no longer exists under that name, because the member
+                // renames a damaged snapshot at startup.
                 other.hasPrefix("snapshots/") && other != path
                     && (other > path || member.disk.durableFile(other) != nil)
             }
@@ -159,13 +162,15 @@ final class LossLedger: GroupPart {
             ?? Interval(nanoseconds: 50_000_000 + member.random.next(below: 450_000_000))
     }
 
-    /// Checks that a refused start has changed nothing: the next start must fail with the same error.
+    /// Checks that a member that has refused to start because of damage has not changed its files: another recovery on
+    /// a copy of its disk must fail with the same error.
     private func requireRefusalAgain(_ error: RaftError, _ member: SimulatedMember) {
         let disk = member.disk.clone()
         disk.kill()
         var found = "it started"
         do throws(RaftError) { _ = try recover(member, from: disk) } catch { found = error.message }
-        // Only a real start appends the consequences to the message, so compare the prefix.
+        // A real member appends the consequences of the damage to its error message, and this trial recovery does not.
+        // So compare only the prefix.
         guard !error.message.hasPrefix(found) else { return }
         fail(
             "a member that is damaged is refused every time",

@@ -53,7 +53,8 @@ final class MachineFaults: GroupPart {
             return false
         }
         member.trouble.crashBetweenOperations = nil
-        // The disk has performed all operations that it may, so the crash must not run any part of these jobs.
+        // The disk has reached the operation count at which the crash was planned. Drop the pending disk jobs, because
+        // the crash would otherwise run a part of them.
         member.logTaken.removeAll()
         member.readerJobs.removeAll()
         member.values.jobs.removeAll()
@@ -86,7 +87,8 @@ final class MachineFaults: GroupPart {
         group.faults.plan([
             DatedFault(
                 at: time(0, 20), .partition(.isolate(.member(member.id)), lasting: time(450, 450))),
-            // The follower returns some time before the read ends, so that it asks for the same entries again.
+            // Cut the follower off too, but reconnect it before the leader's log read ends, so that it asks for the
+            // same entries again.
             DatedFault(
                 at: time(0, 20),
                 .partition(
@@ -133,8 +135,9 @@ final class MachineFaults: GroupPart {
     }
 
     func strikeWipe(_ member: SimulatedMember, downFor time: Interval) -> Bool {
-        // Never wipe the last intact initial member; ``IdentityDrills`` tests that case. Only connections from later
-        // members keep wiped initial members from bootstrapping again, and a partition can prevent those.
+        // Never wipe the last initial member that has its data; ``IdentityDrills`` tests that case. If all initial
+        // members are wiped, they bootstrap a new cluster unless a member that joined later connects to them, and a
+        // partition can prevent that.
         guard group.losses.mayDestroy(member), !member.trouble.isWiped, profile.members > 1,
             members.prefix(profile.members).contains(where: {
                 $0 !== member && !$0.trouble.isWiped

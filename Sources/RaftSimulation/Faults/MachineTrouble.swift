@@ -28,14 +28,16 @@ struct MachineTrouble {
     }
 
     var loss: Loss?
-    /// All files that were ever damaged. A member may report old, harmless damage when it finds newer damage.
+    /// The paths of all files that faults have ever damaged on this member. They are kept because, after newer damage,
+    /// the member's error may name a file with old damage that was harmless.
     var damagedPaths: Set<String> = []
     /// The value files among `damagedPaths`.
     var damagedValues: [String] = []
     /// Whether the member has decided to skip a command that needs a damaged value of which there is no other copy.
     var hasLostValue: Bool = false
     var plannedCrash: PlannedCrash?
-    /// How the member goes down when its disk stops, see ``SimulatedDisk/stop(after:)``.
+    /// The kind of crash that is planned for when the member's disk has performed a set number of operations; nil if
+    /// none is. See ``SimulatedDisk/stop(after:)``.
     var crashBetweenOperations: CrashKind?
 
     mutating func noteDamage(to paths: [String]) {

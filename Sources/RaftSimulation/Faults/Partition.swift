@@ -44,7 +44,7 @@ public enum Partition: Hashable, Sendable {
         case .ring: isCut = { !Self.areNeighbours($0, $1, in: members) }
         case .quorumLoss(let target, let keeping):
             let member = resolve(target)
-            // The member and those that it keeps must be at least one short of a quorum.
+            // Limit the peers that the member can still reach, so that it and they are at least one short of a quorum.
             let kept = keeping.filter { $0 != member && members.contains($0) }
                 .prefix(max(0, members.count / 2 - 1))
             isCut = { ($0 == member && !kept.contains($1)) || ($1 == member && !kept.contains($0)) }

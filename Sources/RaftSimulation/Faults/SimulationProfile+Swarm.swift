@@ -30,7 +30,7 @@ extension SimulationProfile {
         profile.clients.count = Int(1 + random.next(below: 8))
         profile.clients.pipeline = 1 + random.next(below: 16)
         if random.next(below: 4) == 0 {
-            // Fast clients. The call limit stops them after about as many calls as other clients make in a whole run.
+            // Make the clients fast. Limit their calls to about as many as clients of normal speed make in a whole run.
             profile.clients.pause = .microseconds(100, 5000)
             profile.clients.callLimit = 8000 / profile.clients.count
         }
@@ -143,7 +143,8 @@ extension SimulationProfile {
         sessions.lifetime = .milliseconds(1000 << random.next(below: 5))
         let isCrowded = random.next(below: 3) == 0
         if isCrowded { sessions.limit = Int(1 + random.next(below: 10)) }
-        // Lifetimes affect which session is evicted only if they differ, and `oddOneIn` makes them differ.
+        // A nonzero `oddOneIn` makes clients ask for different session lifetimes. Always set it if the session table is
+        // small, because lifetimes affect which session is evicted only if they differ.
         if isCrowded || random.next(below: 3) == 0 {
             sessions.oddOneIn = 4 << random.next(below: 4)
         }
@@ -215,10 +216,11 @@ extension SimulationProfile {
 }
 
 extension FaultProfile.Kind {
-    /// Whether a swarm profile enables this kind of fault in a separate step, not in the common draw of fault rates.
+    /// Whether swarm testing enables this kind of fault in a separate step, and not in the random draw that sets the
+    /// rates of most kinds.
     ///
-    /// Some kinds need a special profile, with different programs, ordered connections or
-    /// fast-growing logs. The others were added later.
+    /// Some kinds need a special profile, with different releases, ordered connections or fast-growing logs. The others
+    /// were added later.
     fileprivate var isDrawnApart: Bool {
         [.upgrade, .wrongAddress, .foreignCluster, .gap, .lie, .transfer, .membership].contains(
             self)

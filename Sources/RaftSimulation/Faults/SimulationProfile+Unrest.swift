@@ -58,7 +58,8 @@ extension SimulationProfile {
         members = random.next(below: 2) == 0 ? 3 : 5
     }
 
-    /// Keeps few entries in memory, may slow down log reads, and deposes leaders during those reads.
+    /// Changes the profile so that leaders are deposed while they read entries from disk for a follower. Members keep
+    /// few entries in memory, and their log reads may be slow.
     private mutating func becomeUnlucky(_ random: inout SplitMix64) {
         faults.rates = [.init(.setback, perTenSeconds: 2 + random.next(below: 2))]
         members = 5

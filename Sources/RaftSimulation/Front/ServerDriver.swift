@@ -46,9 +46,10 @@ final class ServerDriver: GroupPart {
             calls.snapshotReads.append((job, completion))
             if calls.snapshotReads.count == 1 { readNextSnapshotPart(member, calls) }
         case .transfer(let successor, let completion):
-            // A leadership transfer counts as a fault. A request that was delayed in a socket until the cluster is
-            // settling is refused, because it would disturb the liveness checks. Scripts are exempt: they have their
-            // own checks, and the code that they run may need transfers to converge.
+            // A leadership transfer counts as a fault. So refuse a request for one that arrives after the faults have
+            // ended, for example because it was delayed in a socket: it would disturb the final liveness checks.
+            // Scripted runs are exempt: they have their own checks, and the code that they run may need transfers to
+            // converge.
             guard !world.isSettling || machines.isScripted else {
                 return completion(.failure(.overloaded))
             }
@@ -194,7 +195,8 @@ final class ServerDriver: GroupPart {
     /// Sends the pending output of a member's server to its clients.
     func flushServer(_ member: SimulatedMember, _ moment: Moment) {
         guard machines.hasFront else { return }
-        // Answer the status requests that waited for a partly applied entry, which a snapshot may have replaced.
+        // Answer the status requests that were waiting for a partly applied entry to finish. That entry may never
+        // finish, because installing a snapshot may have replaced the state.
         reportStatus(of: member, moment)
         for output in machines.flush(member.position) {
             switch output {

@@ -51,7 +51,8 @@ final class DiskThreads: GroupPart {
                 trace.add(
                     .loaded, member.id, at: now, founding.map { $0.isEstablished ? 2 : 1 } ?? 0)
             case .needsRoom:
-                // During startup, a member whose disk is full keeps only one snapshot.
+                // A member that finds its disk full during startup keeps only one snapshot. It can then no longer be
+                // expected to survive damage to that snapshot.
                 if !member.takesPart { member.ownSnapshots = min(member.ownSnapshots, 1) }
             case .stored, .needsSpare, .foundRoom, .knows, .checked, .recordedPromise, .failed:
                 break

@@ -36,7 +36,8 @@ final class EntryApplier: GroupPart {
         if case .nothing = need, !member.isCapturing { return }
         guard let part = machines.capture(member.position, need) else {
             if case .nothing = need { member.isCapturing = false }
-            // As in `RaftNode`, clearing an abandoned snapshot continues at once, not at the next heartbeat.
+            // A snapshot is due, but must wait until the state machine has freed what an abandoned snapshot left
+            // behind. As `RaftNode` does, continue that work at once instead of at the next heartbeat.
             if case .begin = need, machines.isClearingForCapture(member.position) {
                 group.loops.wake(member)
             }

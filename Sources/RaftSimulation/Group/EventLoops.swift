@@ -10,8 +10,8 @@ final class EventLoops: GroupPart {
         var inputs: [SimulatedMember.Input] = []
         swap(&inputs, &member.inputs)
         member.tunnel?.beginIteration()
-        // Record whether the member may exit because it reaches only another cluster, which it must not do once it has
-        // been ready. Ask the network now: it cannot tell any more once the member has begun to close.
+        // A member that is not ready yet may exit if its peers' addresses reach only another cluster. Record now
+        // whether such an exit is justified, because the network can no longer tell once the member has begun to close.
         if !group.isHosted, !member.process.isReady, !member.isClosing {
             member.mayDespair = world.network.mayDespair(member.position)
         }
@@ -23,8 +23,8 @@ final class EventLoops: GroupPart {
         member.process.endTurn(at: moment)
         let didSomething = group.actions.carryOut(member, moment)
         guard member.life == life, failure == nil else { return }
-        // Count a timer as a simulation event only if it had an effect. Deliveries, completions and
-        // calls were counted when they arrived.
+        // An iteration without inputs was caused by a timer. Count it as a simulation event only if it had an effect.
+        // Inputs, such as frames, disk results and calls, were counted when they arrived.
         if inputs.isEmpty, didSomething { scheduler.events += 1 }
         group.servers.continueReading(member)
         if group.applier.applyNext(member, moment) {
@@ -55,7 +55,8 @@ final class EventLoops: GroupPart {
         }
         let deadline = member.process.nextDeadline(at: moment)
         group.iterations.checkRest(member, moment, deadline, hadInputs: !inputs.isEmpty)
-        // If the server begins new work while its replies are flushed, that schedules another iteration.
+        // Send the server's replies to its clients. If the server submits new requests meanwhile, this also schedules
+        // another event-loop iteration.
         group.servers.flushServer(member, moment)
         if let deadline { setTimer(of: member, to: member.worldTime(deadline)) }
         if let next = member.values.deadline { setTimer(of: member, to: member.worldTime(next)) }

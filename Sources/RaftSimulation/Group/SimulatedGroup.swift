@@ -137,8 +137,8 @@ final class SimulatedGroup {
         switch target {
         case .member(let id):
             let member: SimulatedMember = members.first { $0.id == id } ?? members[0]
-            // Aim at an initial member instead of a spare. A scripted run adds few spares, so their
-            // faults would be wasted.
+            // In a scripted run, redirect a fault from a spare, which is not in the group yet, to an initial member.
+            // Scripts add few spares to the group, so the fault would be wasted.
             return member.isSpare && machines.isScripted
                 ? members[member.position % profile.members] : member
         case .leader: return faults.aimedLeader ?? leader ?? members[0]

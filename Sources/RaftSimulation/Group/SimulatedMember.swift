@@ -68,7 +68,8 @@ final class SimulatedMember {
     var random: SplitMix64
     /// All incarnations of the process so far, oldest first.
     var lives: [Life] = []
-    /// The index of this member's last entry that raises the machine version and has been checked.
+    /// The index of the entry with which this member, as leader, is raising the machine version, as last seen by the
+    /// checker. It keeps the same entry from being checked twice.
     var judgedRise: LogIndex?
     /// The incarnation number. It increases at every start and every stop, so it is even while the process is down.
     var life = 0
@@ -90,17 +91,18 @@ final class SimulatedMember {
     var isSpare = false
     /// True once the member has joined the cluster, in this incarnation or an earlier one. A disk wipe resets it.
     var hasJoined = false
-    /// The number of snapshots that the member has written since it installed a peer's, or deleted its older one.
+    /// The number of snapshots that the member has written since it last had only one to start from, for example
+    /// because it had installed a peer's snapshot or deleted its older one.
     ///
     /// With two or more, it must survive damage to the newest snapshot.
     var ownSnapshots = 2
     /// The log index at which the member's current state began, followed by the indexes of the
     /// snapshots that it has written since.
     var snapshots: [LogIndex] = []
-    /// The indexes in ``snapshots`` that allowed a log compaction, because the durable log extended
+    /// The indexes in ``snapshots`` after which the member could compact its log, because its durable log then extended
     /// beyond the previous snapshot.
     var compactingSnapshots: [LogIndex] = []
-    /// The size in bytes of the member's newest snapshot; nil if it has restored that one and written none since.
+    /// The size in bytes of the member's newest snapshot; nil if it has started from a snapshot and written none since.
     var snapshotBytes: Int?
     /// The file size of the newest snapshot, if that is a manifest, which refers to value files; otherwise 0.
     var manifestBytes = 0
@@ -111,7 +113,8 @@ final class SimulatedMember {
     var sentFrames = 0
     /// True from the member's report of a disk stall until its report that the disk has recovered.
     var isDiskSilent = false
-    /// How often the member has advanced the commit index as leader during a disk stall, and the last index seen.
+    /// The number of iterations in which this leader has advanced its commit index while its own disk was stalled.
+    /// `silentCommit` is the commit index at the last check.
     var silentCommits = 0
     var silentCommit = LogIndex.zero
     var inputs: [Input] = []
@@ -119,7 +122,8 @@ final class SimulatedMember {
     var lastFrame: (Frame, sent: MonotonicTime)?
     var lies: [[UInt8]] = []
 
-    /// The callers that wait for commands. Each output is a position among the outputs of the entry just applied.
+    /// The callers that wait for the results of commands. In place of an output, each gets the output's position among
+    /// those of the entry just applied, so that this type need not be generic.
     var pending = ProposalCallers<Int>()
     let told = Told()
     /// The pending leadership transfer calls, each with the boot clock time by which it must have a result.
@@ -137,7 +141,8 @@ final class SimulatedMember {
     var logTaken: [LogWriter.Job] = []
     /// When the log thread finishes its current batch.
     var logDoneTime: MonotonicTime?
-    /// True if the member has reached so many members of another cluster that it may exit with `foreignCluster`.
+    /// True if so many of the member's peer addresses have reached another cluster that it is allowed to exit with
+    /// `foreignCluster`.
     var mayDespair = false
     /// True while the process waits for its disk threads to finish.
     var isClosing = false
@@ -147,7 +152,8 @@ final class SimulatedMember {
     /// The reader thread and its jobs. The first job is in progress.
     var reader: LogReader?
     var readerJobs = Queue<LogReader.Job>()
-    /// The result of a read that ran at the start of its job; nil if the read runs at the end of the job.
+    /// The result of the current log read, if the simulator performed it at the start of the job's simulated duration;
+    /// nil if it is performed at the end.
     var readAhead: LogReader.Done?
     /// When the reader thread finishes its current job.
     var readerDoneTime: MonotonicTime?

@@ -108,7 +108,8 @@ final class Supervisor: GroupPart {
         let moment = member.moment(now)
         member.process.stop(at: moment)
         _ = group.actions.carryOut(member, moment)
-        // A paused process also gets the request, and continues its shutdown when it resumes.
+        // Schedule an iteration. If the process is paused, it has still got the request to stop, and continues its
+        // shutdown when it resumes.
         group.loops.wake(member)
     }
 
@@ -243,8 +244,8 @@ final class Supervisor: GroupPart {
         member.host.volume.lose(member.disk)
         member.disk = SimulatedDisk()
         member.hasJoined = false
-        // Peers forget the wiped member's last start id, because its starts are counted from the beginning again. Other
-        // checks keep it out of a cluster that has served.
+        // Make the peers forget the wiped member's last start id, because the member counts its starts from the
+        // beginning again. Checks other than the start id keep it from rejoining a cluster that has already served.
         for peer in members { peer.peerStarts[member.id] = nil }
         member.trouble.loss = .wiped(wasFounded: group.losses.isBootstrapped)
         group.checks.logs.wiped(member.position)

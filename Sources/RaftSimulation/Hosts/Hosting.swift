@@ -31,8 +31,8 @@ package final class Hosting {
         self.random = random
     }
 
-    /// Returns whether the fault budget lets a host lose the data of its replicas. With the budget `minority`, only the
-    /// first host that is asked about may.
+    /// Returns whether the fault budget lets a host lose the data of its replicas. With the budget `minority`, the
+    /// first call picks its host as the only one that may.
     package func takeLoss(on host: MemberID) -> Bool {
         let budget: FaultBudget = world.profile.faults.budget
         guard budget == .minority else { return budget == .unlimited }
@@ -62,8 +62,8 @@ package final class Hosting {
             } ?? false
         }
         let replicas: [SimulatedMember] = host.process?.replicas ?? []
-        // Always redirect a destructive fault. A host that loses its member of the primary group loses all of its
-        // replicas, and only an operator could repair that.
+        // Always redirect a fault that destroys data away from the primary group, to a replica of another group. A host
+        // that loses its member of the primary group loses all of its replicas, and only an operator could repair that.
         guard fault.isDestroying || random.below(replicas.count + 1) > 0 else { return nil }
         guard let replica = random.pick(replicas) else { return false }
         if fault.isDestroying, !(replica.group.losses.mayDestroy(replica) && takeLoss(on: host.id))

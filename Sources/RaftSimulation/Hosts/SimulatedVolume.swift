@@ -60,11 +60,12 @@ package final class SimulatedVolume {
         (unmounted, visible, earlier) = (visible, [:], [])
     }
 
-    /// Restores the unmounted folder of data directories, which hides the directories that were
-    /// created in the meantime.
+    /// Undoes ``unmount()``: brings back the host's original folder of data directories. As with a real mount, that
+    /// hides the directories that were created while it was unmounted.
     ///
     /// Call it only while the process is down.
-    /// - Parameter isMoved: Whether the operator first moves the new directory with this name into the restored folder.
+    /// - Parameter isMoved: Given the name of a directory that was created meanwhile, whether the operator first moves
+    ///   it into the original folder.
     package func mount(moving isMoved: (String) -> Bool = { _ in false }) {
         guard var listing = unmounted.take() else { return }
         for name in names where isMoved(name) { listing[name] = visible[name] }

@@ -75,9 +75,10 @@ struct CallJudge {
     private struct Stream {
         /// The sequence number of the stream's last committed command.
         var last: UInt64 = 0
-        /// The call for each sequence number, beginning with sequence number 1; nil for the records of large commands.
+        /// The number of the call for each sequence number, beginning with sequence number 1; nil for a sequence number
+        /// that a part of a large command has taken.
         var calls: [Int?] = []
-        /// True once the member has accepted a large command, whose records take sequence numbers too.
+        /// True once the member has accepted a large command. Its parts take sequence numbers that belong to no call.
         var hasLargeCommand: Bool = false
     }
 
@@ -176,7 +177,8 @@ struct CallJudge {
                     "call \(call) at \(entry.index)",
                     calls[call].isLarge ? "parts and an end record" : "one record")
             }
-            // Later commands of the stream may overtake a large one.
+            // A command that is split into parts may be overtaken by later commands of its stream. So check only that
+            // it is not committed twice.
             if role == .end ? calls[call].index != nil : record.sequence <= last {
                 fail(
                     "a command is in the log at most once, and in its stream's order",
@@ -275,8 +277,8 @@ struct CallJudge {
 }
 
 extension CallJudge.Call {
-    /// Whether a reply to this call counts toward the run's acknowledged calls. A server's own calls do not, because
-    /// its clients count the replies that they get.
+    /// Whether a reply to this call counts toward the simulation's total of acknowledged calls. Calls that a server
+    /// makes for its clients do not, because those clients count the replies themselves.
     var isOfCaller: Bool {
         switch origin {
         case .server, .operation, .probe: false

@@ -4,9 +4,11 @@ internal import Raft
 
 /// Joins the parts of large commands in the committed log, so that the other checkers see whole commands.
 ///
-/// It does not use the library's own code for this, and so it also checks when a command has to be whole.
+/// It does not use the library's own code for this. So it also independently predicts which large commands take effect,
+/// and which are rejected because parts are missing or have expired.
 struct CommandJoiner {
-    /// What a record of a joined entry stands for.
+    /// What a record was before large commands were joined: an ordinary command, a part of a large command, or the end
+    /// record that completes one.
     enum Role { case ordinary, part, end }
 
     private struct Unfinished {
@@ -19,9 +21,11 @@ struct CommandJoiner {
 
     private var unfinished: [Unfinished] = []
 
-    /// Returns an entry in which each end record is the whole command, or a rejected record if parts are missing.
+    /// Returns a copy of an entry in which the end record of each large command is replaced by the whole command, or by
+    /// a rejected record if parts are missing.
     ///
-    /// Each part becomes a rejected record, which the checkers ignore. Call it for every committed entry, in order.
+    /// Each part of a large command is replaced by a rejected record, which the checkers ignore. Call this method for
+    /// every committed entry, in order.
     /// - Returns: The entry, and the role of each record. The roles are empty if the entry is unchanged.
     mutating func join(_ entry: LogEntry) -> (entry: LogEntry, roles: [Role]) {
         unfinished.removeAll { entry.time.milliseconds - $0.lastPart.milliseconds >= 10_000 }

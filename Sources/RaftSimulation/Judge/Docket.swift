@@ -13,8 +13,8 @@ final class Docket {
     private var parent: (place: String, docket: Docket)?
     /// Replays the log to find out why a member's state or output is wrong, and returns the failure to report.
     var diagnose: ((SimulationFailure) -> SimulationFailure)?
-    /// The crashing commands that change no state, which every state machine of the run skips; see
-    /// ``CrashingCommands/Bug/isInert``.
+    /// The positions of the commands that the simulator has chosen to crash members and that change no state. Every
+    /// state machine of the simulation skips them; see ``CrashingCommands/Bug/isInert``.
     var skipped: [CommandPosition] = []
 
     init() {}

@@ -33,7 +33,8 @@ final class GroupChecks: GroupPart {
     func checkRestored(_ member: SimulatedMember) {
         let (index, _) = machines.applied(member.position)
         let hash = machines.stateHash(member.position)
-        // If part of the state is unreadable, the member reports that itself.
+        // Skip the comparison if part of the restored state could not be read from disk. The member reports that error
+        // itself.
         guard machines.stateFailure(member.position) == nil else { return }
         logs.restored(hash, at: index, by: member.position)
     }
@@ -202,7 +203,8 @@ final class GroupChecks: GroupPart {
             recorder?.note(.truncation, member.id, "discards conflicting entries", at: now)
         }
         for job in output.logJobs { logs.submitted(job, by: member.position) }
-        // The member may have been elected, committed entries and stepped down in a single iteration.
+        // Collect every term in which the member has led during this iteration, because it may have been elected,
+        // committed entries and stepped down within a single one.
         var terms = member.ledTerm.map { [$0] } ?? []
         for state in output.roleChanges {
             trace.add(

@@ -50,8 +50,8 @@ final class IterationChecks: GroupPart {
         }
         leader.rules.holdsLease(until: end, among: voters)
         let ends = leader.worldTime(end)
-        // A leader must hold no lease after sending TimeoutNow. The voters' promises do not stop votes for the target
-        // of a transfer, however late TimeoutNow reaches that target.
+        // A leader must hold no lease after sending TimeoutNow. The lease rests on the voters' promises not to vote,
+        // but those do not apply to the target of a leadership transfer, however late TimeoutNow reaches that target.
         if group.checks.logs.ghosts[leader.position].toldSuccessorIn == glance.hardState.term {
             fail(
                 "a leader that has told a successor to campaign has no lease",
@@ -60,7 +60,8 @@ final class IterationChecks: GroupPart {
             return
         }
         func keeps(_ voter: MemberID) -> Bool {
-            // Count a member that is down as keeping its promise not to vote, because it renews that when it restarts.
+            // A member that is down counts as keeping its promise not to vote during the lease, because it makes that
+            // promise again when it restarts.
             guard voter != leader.id,
                 let promise = members.first(where: { $0.id == voter })?.promisedUntil
             else { return true }

@@ -61,7 +61,8 @@ extension LogJudge {
 
     private mutating func checkCommitRule(_ member: Int, _ index: LogIndex, _ terms: [Term]) {
         let mark = ghosts[member].memory.mark(at: index)
-        // A member that has acknowledged the entry still counts if its disk was wiped afterwards.
+        // Whether a member has the committed entry on disk. A member that had it before its disk was wiped still
+        // counts, because its acknowledgment was valid.
         func hasCopy(_ place: Int) -> Bool {
             ghosts[place].durable.mark(at: index)?.chain == mark?.chain
                 || ghosts[place].wiped.mark(at: index)?.chain == mark?.chain
@@ -93,8 +94,8 @@ extension LogJudge {
     private mutating func takeNewlyCommitted(
         _ member: Int, through index: LogIndex
     ) -> [LogEntry] {
-        // The commit rule has been checked, so the last entry's term is the term in which these
-        // entries are committed.
+        // A leader commits directly only an entry of its own term, as `checkCommitRule` has verified. So the term of
+        // the entry at `index` is the term in which all these entries are committed.
         let term = ghosts[member].memory.mark(at: index)?.term ?? .zero
         var entries: [LogEntry] = []
         for entry in ghosts[member].open.elements.prefix(while: { $0.index <= index }) {

@@ -65,7 +65,7 @@ extension LogJudge {
 }
 
 extension WireMessage {
-    /// The sender's term, if a receiver in an earlier term must adopt it.
+    /// The term in this message, if a receiver that is in an earlier term must adopt it; nil if it need not.
     fileprivate var promisedTerm: Term? {
         switch self {
         case .message(.preVoteReply(let reply)): reply.isGranted ? nil : reply.term
@@ -75,7 +75,8 @@ extension WireMessage {
         case .message(.heartbeatReply(let reply)): reply.term
         case .promise(.voteGranted(let grant)): grant.term
         case .promise(.appendAccepted(let acceptance)): acceptance.term
-        // A candidate that has lost contact with a live leader must not depose it, so its term may be ignored.
+        // A receiver need not adopt the term of a vote request. It may ignore the request while it hears from a live
+        // leader, so that a candidate that has merely lost contact does not depose that leader.
         case .promise(.voteRequest): nil
         case .message(.preVoteRequest), .message(.commitNotice), .message(.syncNotice),
             .message(.readIndexRequest),

@@ -52,8 +52,8 @@ extension LogJudge {
                 expected: "its log kept up to \(ghosts[member].memory.lastIndex)"
             )
         }
-        // A term has one leader, and a follower truncates only to append that leader's conflicting
-        // entries. So within a term, new entries must follow the truncation point.
+        // A term has one leader, and a follower truncates its log only to append that leader's conflicting entries. So
+        // unless the term has changed, a log that was truncated must have new entries after the truncation point.
         if truncates, common == log.lastIndex, hardState.term == old.term {
             fail(
                 "a log is cut only where other entries follow",
@@ -83,8 +83,9 @@ extension LogJudge {
     }
 
     private mutating func truncate(from index: LogIndex, _ member: Int) {
-        // A leader of an earlier term may still overwrite an entry that a later leader has
-        // committed without this member.
+        // Truncating a committed entry is a violation only if the member's term is at least the term in which the entry
+        // was committed. Before that, a leader of an earlier term may still overwrite this member's copy, because the
+        // entry was committed without it.
         if index <= lastCommitted,
             committed[Int(index.rawValue)].committedIn <= ghosts[member].memory.hardState.term,
             let mark = ghosts[member].memory.mark(at: index),
@@ -204,7 +205,8 @@ extension LogJudge {
         ghosts[member] = Ghost(wiped: lost, isLost: true)
     }
 
-    /// The expected log of a member that has discarded its log for a snapshot whose last entry that log lacked.
+    /// Returns the log that a member should have if, at startup, it discarded its `old` log because that log lacked the
+    /// last entry of its snapshot.
     ///
     /// Returns nil if that does not explain what the member has recovered.
     private func beginsAnew(_ old: Image, _ recovered: RecoveredLog) -> Image? {
@@ -234,8 +236,9 @@ extension LogJudge {
         var match: (image: Image, kept: Int)?
         for kept in 0...jobs.count {
             if kept > 0 { image.perform(jobs[kept - 1]) }
-            // After disk damage, the log may begin after entries that were never committed. So take the chain hash at
-            // its base from the member's expected log, not from the committed log.
+            // After disk damage, the recovered log may begin after entries that were never committed. So take the hash
+            // of the entries before its start from the checker's record of this member's log, not from the committed
+            // log.
             if !recovered.isWhole, let start = image.mark(at: base) {
                 chain = entries.reduce(start) { Mark(after: $0, $1) }.chain
             }

@@ -15,7 +15,8 @@ extension LogJudge {
             let position = members.firstIndex(of: candidate), position != member,
             let asked = requests[LogEnd(term: hardState.term, index: LogIndex(UInt64(position)))]
         else { return }
-        // If the term's leader sent entries in the same iteration, they came after the vote and must not be compared.
+        // Skip the check if the leader of this term reached the member in the same iteration. Entries from that leader
+        // arrived after the vote, and must not count when the voter's log is compared with the candidate's.
         guard log.lastTerm < hardState.term, leader == nil || leader == candidate else { return }
         let isNewer =
             log.lastTerm.rawValue > asked.term.rawValue

@@ -56,8 +56,8 @@ extension LogJudge {
         guard let newest = ghosts[member].electorates.last else { return false }
         func holds(_ id: MemberID) -> Bool { members.firstIndex(of: id).map(condition) ?? false }
         if newest.decides(holds) { return true }
-        // Also accept a quorum of the previous configuration if the newest was appended in this iteration, because that
-        // may have happened after the election or commit.
+        // Also accept a quorum of the previous configuration if the newest one was appended in this iteration. The
+        // election or commit that is being checked may have happened before that append.
         let before = ghosts[member].electorates.dropLast().last
         return ghosts[member].isReconfigured && before?.decides(holds) ?? false
     }
@@ -122,7 +122,8 @@ extension LogJudge {
             hardState: HardState(term: base.term))
         ghosts[member] = Ghost(memory: image, written: image, durable: image)
         ghosts[member].electorates = electorates.filter { $0.index <= base.index }
-        // The leader began to probe the new member's log before it had a directory. Start counting those probes again.
+        // The leader began to probe where the new member's log ends before that member had a data directory. Reset the
+        // count of those probes, so that they do not count against the limit.
         for leader in ghosts.indices {
             searches[leader * members.count + member] = Search(
                 term: ghosts[leader].memory.hardState.term)

@@ -12,7 +12,8 @@ extension LogJudge {
         var previous = LogIndex.zero
         /// The number of log indexes at which the leader has probed the follower so far.
         var count: UInt64 = 0
-        /// The lowest index up to which the logs have matched at any time during this search.
+        /// The lowest index up to which the leader's and the follower's logs have matched at any time since the leader
+        /// began to probe that follower.
         var common = LogIndex.zero
     }
 
@@ -30,7 +31,8 @@ extension LogJudge {
         guard isNew || searches[slot].previous != previous else { return nil }
         let common = commonIndex(leader, follower)
         if isNew { searches[slot] = Search(term: term, common: common) }
-        // A probe at a higher index is not counted: the leader may continue at the start of a compacted log.
+        // Count only the probes that move back. The leader may move forward again, to the start of its log, if it has
+        // compacted the entries before that.
         if isNew || previous < searches[slot].previous { searches[slot].count += 1 }
         searches[slot].previous = previous
         searches[slot].common = min(searches[slot].common, common)
@@ -41,7 +43,8 @@ extension LogJudge {
                     + "for \(progress.member)",
                 expected: "at least \(searches[slot].common), up to which their logs agree")
         }
-        // Allow the first probe, one probe per term, and one for the position before the first entry.
+        // Each rejected probe must take the leader back a whole term. So allow the first probe, one per term, and one
+        // for the position before the first entry.
         if searches[slot].count > term.rawValue + 2 {
             fail(
                 "a leader finds where logs part with one question a term",
@@ -54,7 +57,8 @@ extension LogJudge {
         return ghosts[leader].memory.lastIndex - common > Self.longGap ? .longGap : nil
     }
 
-    /// The coverage thresholds for the entries that a follower lacks (gap), and that only the follower has (tail).
+    /// A coverage point is reached if a follower lacks more than `longGap` of the leader's entries, or has more than
+    /// `longTail` entries that the leader lacks.
     private static var longGap: Int { 100 }
     private static var longTail: Int { 20 }
 
@@ -62,7 +66,8 @@ extension LogJudge {
     private func commonIndex(_ leader: Int, _ follower: Int) -> LogIndex {
         let log = ghosts[leader].memory.log
         return [ghosts[follower].memory.log, ghosts[follower].durable.log].map { other in
-            // Binary search works because equal chain hashes imply equal prefixes.
+            // Find the end of the common prefix by binary search. That works because each entry's `chain` hash covers
+            // all earlier entries too.
             var (low, high) = (0, min(log.count, other.count))
             while high - low > 1 {
                 let middle = (low + high) / 2

@@ -111,8 +111,8 @@ extension LogJudge {
         LogEnd(term: term, index: LogIndex(UInt64(member)))
     }
 
-    /// Whether a leader has a quorum of itself and voters that had heard from no leader in their
-    /// current incarnations.
+    /// Whether a leader was elected by members that did not know the cluster time: itself and voters that had heard
+    /// from no leader since they started must form a quorum.
     func isElectedByIgnorance(_ leader: MemberID, in term: Term) -> Bool {
         guard let place = members.firstIndex(of: leader) else { return false }
         return decides(place) { member in

@@ -29,7 +29,8 @@ extension LogJudge {
     mutating func told(_ successor: MemberID, by leader: Int, in term: Term) {
         successorsTold += 1
         ghosts[leader].toldSuccessorIn = term
-        // The transfer may have ended in the same iteration, and the leader may have appended entries since.
+        // Skip the check if the transfer has already ended in this iteration, because the leader may have appended
+        // entries since it sent TimeoutNow.
         guard ghosts[leader].handOverEnd != nil else { return }
         checkMatch(ghosts[leader].memory.lastIndex, of: successor, leader: leader, in: term)
     }

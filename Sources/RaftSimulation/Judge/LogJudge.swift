@@ -43,7 +43,8 @@ struct LogJudge {
         let chainAtCommit: UInt64
     }
 
-    /// A log with its term and vote. Position 0 is a placeholder before the first entry.
+    /// The checker's copy of a member's log, with the member's term and vote. Element 0 of `log` is a placeholder, so
+    /// that positions equal log indexes.
     struct Image {
         var log: [Mark] = [.start]
         var hardState = HardState()
@@ -124,19 +125,23 @@ struct LogJudge {
     var installedHashes: [LogIndex: UInt64] = [:]
     /// The leader of each term. Never iterated.
     var leaders: [Term: MemberID] = [:]
-    /// The first entry seen at each index. `otherSeen` has the chain hashes of entries of other terms at that index.
+    /// The first entry that any member had at each index, for checking log matching. `otherSeen` has the chain hashes
+    /// of the entries of other terms at the same index.
     var firstSeen: [Mark] = [.start]
     var otherSeen: [LogEnd: UInt64] = [:]
-    /// The candidate that got each vote, by term and the voter's position.
+    /// The candidate for which each member has voted in each term. The key holds the term and the voter's position in
+    /// `members`.
     var votes: [LogEnd: MemberID] = [:]
-    /// The end of each candidate's log, by term and the candidate's position.
+    /// The last log term and index that each candidate has sent in its vote request. The key holds the election's term
+    /// and the candidate's position in `members`.
     var requests: [LogEnd: LogEnd] = [:]
     /// Each leader's search for where each follower's log diverges, at `leader * members.count + follower`.
     var searches: [Search]
     /// The votes of members that had heard from no leader since they started, and so did not know
     /// the cluster time. Never iterated.
     var ignorantVotes: Set<LogEnd> = []
-    /// The highest log index that a sync notice has announced as durable, by term and receiver. Never iterated.
+    /// The highest log index that a leader has told a follower is durable on the leader's disk, by term and follower.
+    /// Never iterated.
     var syncNotices: [LogEnd: LogIndex] = [:]
     /// The number of TimeoutNow messages that leaders have sent.
     var successorsTold = 0

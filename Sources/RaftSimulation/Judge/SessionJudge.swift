@@ -87,8 +87,8 @@ struct SessionJudge {
                     "a command refused as never carried out never is", "\(name) refused",
                     "its reply or an unknown outcome: it was executed at \(first.index)")
             }
-        // The incarnation that proposed the command has ended its command stream, so the command
-        // never reached the session.
+        // This outcome means that the command was dropped because it comes from an earlier incarnation of its member.
+        // It never reached the session table, so the model must not see it either.
         case .refused(.outcomeUnknown): return
         case .refused, .session: break
         }

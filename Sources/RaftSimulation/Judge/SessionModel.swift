@@ -59,7 +59,8 @@ struct SessionModel {
 
     private mutating func begin(isTermStart: Bool, at time: ClusterTime) {
         if isTermStart {
-            // A session that had expired by the previous leader's last entry gets no grace period.
+            // A new leader gives sessions a grace period. First end those that had already expired by the previous
+            // leader's last entry, because they get none.
             sweep()
             graceEnd = ClusterTime(milliseconds: time.milliseconds + Self.grace)
         }
@@ -98,7 +99,7 @@ struct SessionModel {
         }
     }
 
-    /// Applies a session command, and returns its expected outcome.
+    /// Applies a command of a client session to the model, and returns the outcome that the members must give it.
     /// - Parameter size: The size of the command's output in bytes, if it is executed.
     mutating func take(_ stamp: SessionStamp, at index: LogIndex, size: Int) -> RecordOutcome {
         guard use(stamp.session) else { return .refused(refusal(of: stamp)) }

@@ -2,7 +2,8 @@
 
 internal import Raft
 
-/// A lower bound on the cluster time of any leader that confirms a read which starts now.
+/// A lower bound on cluster time, taken when a linearizable read starts. The leader that confirms the read must have at
+/// least this time.
 ///
 /// It holds only as long as no leader is elected after `term`.
 struct TimeFloor {
@@ -16,13 +17,15 @@ struct TimeFloor {
 /// ``steering``. At a change of leader, it may lose the time that the old leader's messages took to reach the voters
 /// of the new one. Wall clocks may set it only if none of those voters had heard from a leader before.
 struct TimeJudge {
-    /// The most by which wall clocks may speed up or slow down a leader's clock, in parts per million.
+    /// The most by which a leader may speed up or slow down cluster time to follow the wall clocks, in parts per
+    /// million.
     static let steering = 500
-    /// The two longest delays of any frames so far, in nanoseconds.
+    /// The longest and the second longest time that any frame has taken to be delivered so far, in nanoseconds.
     private var ages = (longest: 0, next: 0)
-    /// The most time that a change of leader may lose, in nanoseconds.
+    /// The most that cluster time may fall behind true time at a change of leader, in nanoseconds.
     ///
-    /// The old leader's time takes two frames to reach the new leader: one to a voter, and one from that voter.
+    /// The old leader's clock reading reaches the new leader in two frames, one to a voter and one from that voter, and
+    /// the time that they spend in transit is lost.
     private var loss: Int { max(1_000_000_000, frameAges) }
     var frameAges: Int { ages.longest + ages.next }
     /// The tolerance for rounding in nanoseconds. A leader's clock and the clock that it was set
@@ -52,9 +55,11 @@ struct TimeJudge {
 
     /// The lower and upper bounds for every leader's clock.
     private var bounds: (slowest: Bound, fastest: Bound)?
-    /// The newest term, the lower bound for its leader's clock, and the last reading of that clock.
+    /// The newest term that has had a leader, the lower bound for that leader's cluster time, and the cluster time that
+    /// it last showed.
     private var newest: (term: Term, slowest: Bound, shown: ClusterTime)?
-    /// The drifts of the slowest and the fastest oscillator, in parts per million.
+    /// The range of the drift rates of the members' hardware clocks, from the slowest to the fastest, in parts per
+    /// million.
     private var drifts = 0...0
 
     /// The range of cluster time minus true time so far, in nanoseconds.
@@ -63,14 +68,14 @@ struct TimeJudge {
     private(set) var gain = 0
     /// The most that cluster time has lost on true time between any two moments, in nanoseconds.
     private(set) var delay = 0
-    /// Called with each error of the newest leader's clock against true time, in milliseconds, and with whether a
-    /// recent election allows the clock to jump.
+    /// Called whenever the newest leader's cluster time is checked. It gets that time's offset from true time in
+    /// milliseconds, and whether a recent election allows cluster time to jump.
     var onReading: ((_ error: Int64, _ mayStep: Bool) -> Void)?
-    /// Until when the newest leader's clock may jump. After all members have restarted, the leader first waits for the
-    /// wall clocks of a majority.
+    /// The end of the period after an election in which the newest leader's cluster time may jump. After all members
+    /// have restarted, the leader may still correct it when it learns the wall clocks of a majority.
     private var startEnd: MonotonicTime = .zero
-    /// True if the newest leader was elected without knowing the cluster time, and its server has
-    /// not called `limitClockStart` since.
+    /// True if the newest leader was elected without knowing the cluster time, and its application server has not
+    /// called `limitClockStart` since. That call may still make cluster time jump.
     private var awaitsLimit: Bool = false
     private let docket: Docket
 

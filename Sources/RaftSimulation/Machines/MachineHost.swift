@@ -57,10 +57,12 @@ protocol MachineHost: AnyObject {
 
     var inspector: CommandInspector { get }
 
-    /// The crashing commands that a member's state machine has skipped, but whose skip decisions it has not applied yet.
+    /// The commands that a member's state machine has skipped because they crash members. Each stays listed until the
+    /// member applies the later entry that records the decision to skip it.
     func skipped(on member: Int) -> [CommandPosition]
 
-    /// Removes the record that a member has skipped a command that changes no state, as if it had executed the command.
+    /// Makes a member forget that it has skipped a crashing command, as if it had executed it. Use it only for a
+    /// command that changes no state, for which both are the same.
     func forgetSkip(of command: CommandPosition, on member: Int)
 
     /// Applies an entry, or a part of it. Call it again with the same entry until that entry is complete.
@@ -72,7 +74,8 @@ protocol MachineHost: AnyObject {
     /// Applies a newly committed entry to the reference machine.
     func commit(_ entry: LogEntry) throws(RaftError) -> ReferenceEntry
 
-    /// The checksum of an output of the entry just applied.
+    /// The checksum of one output of the entry that a member has just applied. `output` is its position among that
+    /// entry's outputs.
     func digest(ofOutput output: Int, of member: Int) -> UInt32
 
     /// Stores an output of the entry just applied as the result of a call, so that its caller can look it up.
@@ -160,16 +163,18 @@ protocol MachineHost: AnyObject {
     /// Connects the simulated `RaftNode` of a member's new server to its state machine; nil if the server has no node.
     func attachNode(of server: Int) -> NodeCalls?
 
-    /// The applied index and the state hash that a status reports; nil while an entry is partly applied.
+    /// The applied index and the state hash to put into a member's `NodeStatus`; nil while an entry is partly applied.
     func wholeState(_ member: Int) -> (index: LogIndex, hash: UInt64?)?
 
     /// Takes the next request that a member's server has for its member, such as a batch of commands or a read.
     func takeRound(of server: Int) -> ServerRound?
 
-    /// Gives a server the result of one command of the batch `round`. An output refers to the entry just applied.
+    /// Gives a server the result of the command at position `ordinal` in its batch `round`. An output is given as its
+    /// position among the outputs of the entry just applied.
     func finish(_ round: UInt64, ordinal: Int, of server: Int, _ end: ServerCommandEnd)
 
-    /// Completes a session operation of a server. An output refers to the entry just applied.
+    /// Gives a server the result of its request to open, renew or close a session. An output is given as its position
+    /// among the outputs of the entry just applied.
     func finish(operation: UInt64, of server: Int, _ end: ServerCommandEnd)
 
     /// Lets a server answer the batch of reads `round`, or fails that batch with an error.
@@ -187,11 +192,12 @@ protocol MachineHost: AnyObject {
 
 /// The result of applying one entry on a member.
 struct AppliedEntry {
-    /// The sequence numbers of the member's own commands, in log order.
+    /// The sequence numbers of the entry's commands that this member proposed, in log order.
     ///
-    /// Their outputs are available by position until the next entry is applied.
+    /// Until the next entry is applied, their outputs can be looked up by their positions in this array.
     let own: [UInt64]
-    /// The sequence number of the member's last record in the entry. A part of a large command has no output.
+    /// The sequence number of the entry's last record that this member proposed. It can be later than those in `own`,
+    /// because a part of a large command has no output.
     let lastSequence: UInt64?
     let deadline: ClusterTime?
     /// The machine version in force after the entry.
@@ -214,7 +220,8 @@ struct ReferenceEntry {
     let stateHash: UInt64
     /// The hash of the state that a standby has copied from its source cluster, if the entry installs such a copy.
     let installedHash: UInt64?
-    /// Whether the group was a standby before the entry, and the last entry of its source cluster that it had applied.
+    /// Whether the group was a standby of another cluster before the entry. If so, `sourceIndex` is the last entry of
+    /// that cluster that it had applied.
     let wasStandby: Bool
     let sourceIndex: LogIndex?
 }
@@ -245,7 +252,7 @@ enum ServerRound {
 
 /// How a command that a server has proposed ended.
 enum ServerCommandEnd {
-    /// The position of the command's output among the outputs of the entry just applied.
+    /// The command has an output, which is at this position among the outputs of the entry just applied.
     case output(Int, at: LogIndex)
     case failed(ProposalError)
 }

@@ -82,7 +82,8 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
         seats = members.map { _ in ServerSeat() }
         reference = Station(environment, limits, programs)
         front = workload.makeFront?(random)
-        // The extra state machines in `twins` need the whole log. Without them, it only serves to explain a failure.
+        // The extra state machines in `twins` replay the whole committed log. Without them, the log is kept only to
+        // explain a failure, so its size is limited.
         log = CommittedLog(
             environment, limits, programs, docket, byteLimit: front == nil ? .max : 16 << 20)
         twins = front == nil ? Twins(log, docket) : nil
@@ -141,7 +142,8 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
     }
 
     func capture(_ member: Int, _ need: SnapshotNeed) -> CapturedPart? {
-        // Finish the state machine's deferred work first. A snapshot must wait for it, and no further entry may come.
+        // Do the state machine's deferred work here, because a snapshot must wait for that work, and there may be no
+        // further entry to drive it.
         _ = stations[member].applier.clearLeftovers()
         return stations[member].applier.capture(need) { _ in true }
     }
@@ -213,7 +215,7 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
         let sourceIndex: LogIndex? = wasStandby ? reference.applier.standby.appliedIndex : nil
         var applied: Applier<Machine>.Applied? = try reference.applier.apply(
             entry, awaiting: nil, docket.precautions(for: entry))
-        // A state machine may pause although it has steps left.
+        // Continue the entry until it is done. A state machine may pause even with an unlimited budget of steps.
         for _ in 0..<1 << 20 {
             if applied != nil { break }
             applied = try reference.applier.proceed()

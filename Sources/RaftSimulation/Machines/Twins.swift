@@ -34,7 +34,8 @@ final class Twins<Machine: StateMachine & ~Copyable> {
 
     func begin(at origin: Origin) { try? punctual.begin(at: origin) }
 
-    /// Applies an entry to both extra state machines, and compares their results with the reference machine's.
+    /// Applies an entry to the two extra state machines, `punctual` and `restored`, and compares their results with the
+    /// reference machine's.
     func follow(
         _ model: inout Applier<Machine>, _ entry: LogEntry, _ footprint: Footprint, _ look: Look
     ) throws(RaftError) {
@@ -63,13 +64,14 @@ final class Twins<Machine: StateMachine & ~Copyable> {
         if restored == nil || log.records.count % Self.renewal == 0 { renew(from: &model) }
     }
 
-    /// Advances the extra state machine to a time by which nothing is due, and returns whether the
-    /// length of its encoded state changed.
+    /// Advances the `punctual` state machine to a time by which, according to its `nextDeadline`, nothing is due.
+    /// Returns whether the length of its encoded state changed.
     ///
-    /// A state machine may record the time, but other work usually changes the length. Its outputs need not show that
-    /// work, yet no member would have woken the state machine up to do it.
+    /// Merely recording the time is allowed, and usually keeps the length. Other work usually changes it, even if no
+    /// output shows that work. Such work is a bug, because no member would have woken the state machine up to do it.
     private func changesState(advancingTo now: ClusterTime) -> Bool {
-        // Skip the first entries, because the encoded length changes once when the state machine first records the time.
+        // Compare lengths only for a state machine without a state hash. Skip the first entries, because the encoded
+        // length changes once when the state machine first records the time.
         let isMeasured = punctual.stateHash == nil && log.records.count > 2
         let length = isMeasured ? length(&punctual) : 0
         punctual.machine.advance(to: now)
@@ -114,10 +116,11 @@ final class Twins<Machine: StateMachine & ~Copyable> {
     ) throws(RaftError) -> SimulationFailure? {
         guard log.origin != nil else { return nil }
         var copies: [ReplayInstance<Machine>] = []
-        // Replay on many state machines, because a `Set` of two elements has the same order in half of them.
+        // Replay on many state machines, to expose a dependence on iteration order: a `Set` of two elements still has
+        // the reference machine's order in half of them.
         for _ in 0..<24 { copies.append(try log.makeInstance()) }
-        // Run the state machines side by side, because a collection that reuses another's memory
-        // also gets its iteration order.
+        // Keep all the state machines alive, and run them side by side. Otherwise a collection could reuse an earlier
+        // one's memory, and with its address get the same iteration order.
         for record in log.records {
             for copy in copies {
                 guard
