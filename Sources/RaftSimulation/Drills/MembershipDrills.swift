@@ -65,7 +65,8 @@ struct MembershipDrills {
         let pause = group.profile.options.core.electionTimeoutMinimum * 2
         group.faults.strike(.pause(.member(successor.id), lasting: pause), for: group)
         _ = group.transfers.transfer(asking: leader, to: .member(successor.id))
-        // Keep reading during the pause: reads must not keep the leader from abandoning the transfer.
+        // Send client reads while the successor is paused. They must not keep the leader from abandoning the leadership
+        // transfer.
         for _ in 0..<8 {
             _ = group.requests.read(.linearizable, on: leader, for: .probe)
             group.scheduler.run(for: Interval(nanoseconds: pause.nanoseconds / 7))

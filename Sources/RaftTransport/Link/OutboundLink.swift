@@ -78,8 +78,8 @@ package struct OutboundLink: Sendable {
     private var isOutdated: Bool = false
     /// Since when the peer has refused the address that this member advertises.
     private var refusedSince: MonotonicTime?
-    /// True if the peer has been refusing the address that this member's own log has for it for over 5 s. The address
-    /// in the peer's log must then lead to another process.
+    /// True if, for over 5 s, the peer has refused handshakes in which this member advertises the address from its own
+    /// log. The peer's log must then give this member another address, at which a different process answers.
     private var isAbandoned: Bool = false
     /// Authenticates the frames of the open connection; nil if there is no secret.
     private var seal: FrameSeal?
