@@ -13,7 +13,8 @@ enum DumpCommands: CommandFamily {
         ) { keyspace, call throws(KVError) in
             guard let entry = keyspace.entry(of: call.key()) else { return .reply(.null) }
             let payload: PayloadEncoder = try PayloadEncoder(
-                entry, at: call.now, lead: keyspace.clock.lead, keyspace.semantics(of: call))
+                entry, at: call.now, lead: keyspace.clock.lead, keyspace.semantics(of: call),
+                isCharged: call.isLogged || call.turn > 0)
             return .inParts(in: keyspace) { _, steps in
                 payload.proceed(&steps).map(KVAnswer.reply)
             } isReady: {

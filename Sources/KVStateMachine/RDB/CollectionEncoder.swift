@@ -57,6 +57,11 @@ struct ElementPosition: Equatable {
         index += 1
         offset += element.bytes.count
     }
+
+    fileprivate mutating func move(past elements: ByteView, count: Int) {
+        index += count
+        offset += elements.count
+    }
 }
 
 /// Consecutive elements of a collection.
@@ -79,37 +84,58 @@ struct ElementRun {
     }
 }
 
-/// Encodes a list, a set or a sorted set.
+/// Encodes a list, a set, a sorted set, or a hash without field TTLs.
 final class SequenceEncoder: CollectionEncoder {
     private let type: RDBType
     private let key: RDBKey?
-    private let byteCount: Int
+    private let layout: CollectionLayout
     private var position: ElementPosition = ElementPosition()
     /// nil during the pass that counts the elements.
     private var count: Int?
 
     init(_ type: RDBType, of key: RDBKey?, _ layout: CollectionLayout) {
         (self.type, self.key) = (type, key)
-        (byteCount, count) = (layout.byteCount, layout.count)
+        (self.layout, count) = (layout, layout.count)
     }
 
-    var need: EncoderNeed { position.offset < byteCount ? .element(position) : .nothing }
+    var need: EncoderNeed { position.offset < layout.mainBytes ? .element(position) : .nothing }
 
     func take(_ element: Element, to output: inout RDBOutput) {
-        position.move(past: element)
+        take(element.bytes, count: 1, to: &output)
+    }
+
+    /// Takes consecutive elements, from the one that ``need`` names on.
+    func take(_ elements: ByteView, count taken: Int, to output: inout RDBOutput) {
+        position.move(past: elements, count: taken)
         guard let count else {
-            if position.offset >= byteCount {
+            if position.offset >= layout.mainBytes {
                 (self.count, position) = (position.index, ElementPosition())
             }
             return
         }
-        if position.index == 1 {
+        if position.index == taken {
             output.beginValue(type, of: key)
             output.write(count: count)
         }
-        output.write(string: element.name)
-        if type == .sortedSet2 { output.write(score: element.score) }
+        var offset: Int = type == .list ? copyShortItems(of: elements, to: &output) : 0
+        while offset < elements.count {
+            let element: Element = elements.element(at: offset, layout.type)
+            output.write(string: element.name)
+            if type == .sortedSet2 { output.write(score: element.score) }
+            if type == .hash { output.write(string: element.value) }
+            offset += element.bytes.count
+        }
     }
 
     func proceed(_: inout Int, to _: inout RDBOutput) {}
+
+    /// Copies the items up to the first long one, because a page stores them as the RDB format does.
+    /// - Returns: The number of bytes that were copied.
+    private func copyShortItems(of items: ByteView, to output: inout RDBOutput) -> Int {
+        var end: Int = 0
+        while end < items.count, items[end] < RDBOutput.shortLimit { end += 1 + Int(items[end]) }
+        assert(WorkProbe.note(bytes: end))
+        unsafe output.write(raw: items[0..<end].buffer)
+        return end
+    }
 }

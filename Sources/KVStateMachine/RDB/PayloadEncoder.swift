@@ -16,13 +16,20 @@ final class PayloadEncoder {
     /// The size of the collection's long elements.
     private var longBytes: Int = 0
     private let semantics: Semantics
+    /// True if the steps have to be the same on all members. Page boundaries differ between members.
+    private let isCharged: Bool
 
-    init(_ entry: Entry, at now: Int64, lead: Int64 = 0, _ semantics: Semantics = .current)
-        throws(KVError)
-    {
-        self.semantics = semantics
+    /// How many elements an uncharged read encodes in one step.
+    private static var elementsPerStep: Int { 4 }
+
+    init(
+        _ entry: Entry, at now: Int64, lead: Int64 = 0, _ semantics: Semantics = .current,
+        isCharged: Bool = true
+    ) throws(KVError) {
+        (self.semantics, self.isCharged) = (semantics, isCharged)
         contentBytes = entry.contentBytes
         output.timeOffset = lead
+        output.reserveCapacity(min(contentBytes, 64 << 10) + 32)
         guard !entry.isString else {
             output.beginValue(.string, of: nil)
             if let bytes = entry.longBytes {
@@ -55,6 +62,7 @@ final class PayloadEncoder {
         guard contentBytes > keyspace.allocator.cache?.wholeCollectionBytes ?? 0 else {
             return keyspace.prepareSlice(keeping: .all) { elements.requireAll() }
         }
+        let steps: Int = budget(for: steps)
         return keyspace.prepareSlice(keeping: .nothing) {
             func require(_ part: Elements, from first: Int) -> Bool {
                 let count: Int = part.require(first..<first + steps, from: .first, steps: 2 * steps)
@@ -83,6 +91,19 @@ final class PayloadEncoder {
 
     /// - Returns: The reply, once it is complete.
     func proceed(_ steps: inout Int) -> KVReply? {
+        guard !isCharged else { return encode(&steps) }
+        let granted: Int = budget(for: steps)
+        var left: Int = granted
+        defer { steps -= (granted - left + Self.elementsPerStep - 1) / Self.elementsPerStep }
+        return encode(&left)
+    }
+
+    /// Converts steps to the unit of ``encode(_:)``, in which a short element costs 1.
+    private func budget(for steps: Int) -> Int {
+        isCharged ? steps : min(steps, 1 << 32) * Self.elementsPerStep
+    }
+
+    private func encode(_ steps: inout Int) -> KVReply? {
         while !long.isEmpty {
             guard output.move(to: &payload, &steps), steps > 0 else { return nil }
             output.write(raw: long.prefix(64 << 10))
@@ -106,23 +127,34 @@ final class PayloadEncoder {
         return output.move(to: &payload, &steps) ? .bytes(payload) : nil
     }
 
-    /// Gives the encoder elements for as long as it needs consecutive ones.
+    /// Gives the encoder elements for as long as it needs consecutive ones, or the rest of a page.
     /// - Parameter output: An argument, because each read of the property would copy it.
     private func feed(
         _ encoder: any CollectionEncoder, _ elements: Elements, from start: ElementPosition,
         to output: inout RDBOutput, _ steps: inout Int
     ) {
         let (part, first): (Elements, Int) = Self.place(of: start, in: elements)
+        if !isCharged, let encoder = encoder as? SequenceEncoder,
+            case let (indexes, page) = part.page(holding: first, count: part.count), page.count > 0
+        {
+            let offset: Int = page.offset(ofElement: first - indexes.lowerBound, part.type)
+            encoder.take(page[offset..<page.count], count: indexes.upperBound - first, to: &output)
+            steps -= indexes.upperBound - first + (page.count - offset) / Semantics.bytesPerStep
+            return
+        }
+        // The fields of a stream entry are copied one by one.
+        let isStream: Bool = elements.type.layout == .orderedPairs
+        // No encoder makes its elements 16 times as long.
+        let isNearLimit: Bool =
+            takenCount + output.count + 16 * contentBytes + 1024 > KVStore.maximumReplyBytes
         var next: ElementPosition = start
         part.visit(first..<Int.max) { element in
             encoder.take(element, to: &output)
             next.move(past: element)
-            // The fields of a stream entry are copied one by one.
-            let bytesPerStep: Int =
-                elements.type.layout == .orderedPairs ? 64 : Semantics.bytesPerStep
-            steps -= 1 + element.bytes.count / bytesPerStep
+            let bytes: Int = element.bytes.count
+            steps -= 1 + (isStream ? bytes / 64 : bytes / Semantics.bytesPerStep)
             return steps > 0 && encoder.need == .element(next)
-                && !isTooLarge(takenCount + output.count)
+                && !(isNearLimit && isTooLarge(takenCount + output.count))
         }
     }
 

@@ -11,15 +11,20 @@ extension RDBOutput {
     /// Moves the bytes to the end of `payload`, which computes their checksum.
     /// - Returns: False if the steps ran out first.
     mutating func move(to payload: inout [UInt8], _ steps: inout Int) -> Bool {
-        if payload.isEmpty { payload.reserveCapacity(count + 8) }
-        while count > 0 {
-            guard steps > 0 else { return false }
-            let part: [UInt8] = take(atMost: 4 * Semantics.bytesPerStep)
-            assert(WorkProbe.note(bytes: part.count))
+        guard count > 0, steps > 0 else { return count == 0 }
+        // A block costs one step, in addition to the four for its bytes.
+        let blockBytes: Int = 4 * Semantics.bytesPerStep
+        let blocks: Int = min((count - 1) / blockBytes, (steps - 1) / 5) + 1
+        let part: [UInt8] = take(atMost: blocks * blockBytes)
+        assert(WorkProbe.note(bytes: part.count))
+        steps -= blocks + part.count / Semantics.bytesPerStep
+        if count == 0, payload.capacity == 0 {
+            payload = part
+        } else {
+            if payload.isEmpty { payload.reserveCapacity(part.count + count + 8) }
             payload += part
-            steps -= 1 + part.count / Semantics.bytesPerStep
         }
-        return true
+        return count == 0
     }
 }
 

@@ -80,7 +80,7 @@ final class RestoreWork: LongWork {
                 restoredBytes += element.byteCount + Self.elementBytes * element.stringCount
                 restoredBytes += restorer?.extraBytes(for: element) ?? 0
                 steps -= element.steps + (decoder.work + restoredBytes - before) / 1024
-                if keyspace.semantics.has(.largeValues), element.byteCount > LongValues.threshold {
+                if element.byteCount > LongValues.threshold, keyspace.semantics.has(.largeValues) {
                     longBytes = min(longBytes + element.byteCount, KVStore.largestValueBytes)
                 }
                 guard restoredBytes <= Self.maximumBytes + longBytes, decoder.work <= maximumWork
@@ -132,13 +132,16 @@ final class RestoreWork: LongWork {
         case .document(let text) where text.count > KVStore.maximumValueBytes:
             throw .tooLarge(limit: KVStore.maximumValueBytes)
         case .listItem, .setMember, .scoredMember, .field, .stream, .document, .filter:
-            for descriptor in DataType.descriptors where restorer == nil {
-                restorer = descriptor.rdb?.restorer(element, keyspace.allocator)
-                (restorer as? StreamRestorer)?.maximumEntryBytes =
-                    keyspace.semantics.maximumEntryBytes
-            }
+            if restorer == nil { beginCollection(with: element, in: keyspace) }
             try restorer?.add(element.inStoreTime(of: keyspace), at: keyspace.now)
         }
+    }
+
+    private func beginCollection(with first: RDBElement, in keyspace: borrowing Keyspace) {
+        for descriptor in DataType.descriptors where restorer == nil {
+            restorer = descriptor.rdb?.restorer(first, keyspace.allocator)
+        }
+        (restorer as? StreamRestorer)?.maximumEntryBytes = keyspace.semantics.maximumEntryBytes
     }
 
     private func finish(in keyspace: inout Keyspace) throws(KVError) -> KVReply {

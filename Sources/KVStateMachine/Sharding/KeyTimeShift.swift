@@ -86,13 +86,12 @@ struct KeyTimeShift {
         guard number < fields.count else { return false }
         let field: HashField = fields.field(at: index(of: number, in: fields))
         guard let deadline = field.deadline else { return false }
-        let (name, value): ([UInt8], [UInt8]) = (field.name.bytes, field.value.bytes)
-        name.withView { name in
-            value.withView { value in
-                tree.changeSecondary {
-                    ExpiringFields.remove(name, deadline: deadline, from: $0)
-                    ExpiringFields.add(name, value, deadline: shifted(deadline), to: $0)
-                }
+        field.name.bytes.withView { name in
+            var hints: ExpiringFields.Hints = ExpiringFields.Hints()
+            let place: ExpiringFields.Place = fields.locate(name, &hints).place
+            tree.changeSecondary {
+                ExpiringFields.put(
+                    name, field.value, deadline: shifted(deadline), at: place, in: $0, &hints)
             }
         }
         return true

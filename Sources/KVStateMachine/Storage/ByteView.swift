@@ -126,8 +126,10 @@ internal import CSwiftRaftChecksum
             offset &+= 8
         }
         if offset < shared {
-            let left = a.paddedWord(at: offset).byteSwapped
-            let right = b.paddedWord(at: offset).byteSwapped
+            // The last word may overlap those already compared.
+            let last: Int = max(0, shared &- 8)
+            let left = a.paddedWord(at: last).byteSwapped
+            let right = b.paddedWord(at: last).byteSwapped
             if left != right { return left < right }
         }
         return a.count < b.count

@@ -20,6 +20,7 @@ extension Entry {
                 canExpire: canExpire, in: tree.allocator)
             setType(tree.type)
         } else {
+            if tree.hasExpiringFields { tree.fitLonePage() }
             self = Entry.withValue(owning: tree, expiry ?? FieldExpiry(tree)) {
                 Entry(
                     key: key, value: $0, room: $0.count, revision: revision,

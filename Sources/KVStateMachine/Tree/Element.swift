@@ -63,6 +63,7 @@ extension ByteView {
     }
 
     /// The first eight bytes as a big-endian number, padded with zeros if there are fewer.
+    @inline(__always)
     var leadingWord: UInt64 { paddedWord(at: 0).byteSwapped }
 
     /// Returns the end offset of the element that starts at `offset`.
@@ -121,6 +122,9 @@ extension ByteView {
             let (passed, next) = skip(from: offset, type, before: key.word)
             place += passed
             offset = next
+            if type.layout == .orderedPairs, key.name.count > 8 {
+                skipNames(before: key.name, &place, &offset)
+            }
             guard offset < count, hasElement(at: offset, type, before: key) else { break }
             offset = endOfElement(at: offset, type)
             place += 1
@@ -153,6 +157,31 @@ extension ByteView {
         if type.hasPairs { pass(hasPairs: true) } else { pass(hasPairs: false) }
         precondition(offset <= count, "an element up to byte \(offset) of \(count)")
         return (passed, offset)
+    }
+
+    /// Skips short ordered pairs whose names sort before `name`. In a stream, the first eight bytes rarely differ.
+    @inline(never)
+    private func skipNames(before name: ByteView, _ place: inout Int, _ start: inout Int) {
+        guard let base = unsafe buffer.baseAddress, let wanted = unsafe name.buffer.baseAddress
+        else { return }
+        var (passed, offset): (Int, Int) = (place, start)
+        while offset < count,
+            let end = unsafe endOfShortElement(at: offset, from: base, hasPairs: true)
+        {
+            let last: Int = min(Int(self[offset]), name.count) &- 8
+            guard last >= 0 else { break }
+            var (at, own, other): (Int, UInt64, UInt64) = (-8, 0, 0)
+            // The last word may overlap the one before it.
+            while own == other, at < last {
+                at = min(at &+ 8, last)
+                own = unsafe base.loadUnaligned(fromByteOffset: offset &+ 1 &+ at, as: UInt64.self)
+                other = unsafe wanted.loadUnaligned(fromByteOffset: at, as: UInt64.self)
+            }
+            guard own.bigEndian < other.bigEndian else { break }
+            (passed, offset) = (passed &+ 1, end)
+        }
+        precondition(offset <= count, "an element up to byte \(offset) of \(count)")
+        (place, start) = (passed, offset)
     }
 
     /// The end of the element at an offset within the page; nil unless each of its lengths has one byte.

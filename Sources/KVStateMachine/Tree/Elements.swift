@@ -167,6 +167,8 @@ extension Elements {
         return root.findField(key, index: &index)
     }
 
+    func find(_ name: [UInt8]) -> Element? { name.withView { search(type.key(of: $0)).found } }
+
     /// The score of a sorted set's member.
     /// - Complexity: O(log n), or O(n) for a page.
     func score(of name: ByteView) -> Double? {

@@ -77,6 +77,7 @@ struct Extent: BitwiseCopyable, Equatable {
 
     /// Returns the extent after an element is inserted at index `place`.
     /// - Returns: nil for the middle of a list, where the caller must recompute the extent.
+    @inline(__always)
     func adding(_ element: Extent, at place: Int) -> Extent? {
         if place == 0 { return element + self }
         return place == count || !element.isOfList ? self + element : nil
@@ -84,6 +85,7 @@ struct Extent: BitwiseCopyable, Equatable {
 
     /// Returns the extent after the element at index `place` is removed.
     /// - Returns: nil for the middle of a list, where the caller must recompute the extent.
+    @inline(__always)
     func removing(_ element: Extent, at place: Int) -> Extent? {
         if place == 0 || !element.isOfList { return without(first: element) }
         return place == count - 1 ? without(last: element) : nil

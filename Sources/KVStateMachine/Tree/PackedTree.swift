@@ -282,7 +282,8 @@ extension PackedTree {
             root = root.copy()
             copiedBytes = UInt32(clamping: Int(copiedBytes) + root.memoryBytes)
         }
-        return root.withoutCounting { node in node.changing { body(node) } }
+        let unretained: Unmanaged<TreeNode> = unsafe .passUnretained(root)
+        return unsafe unretained._withUnsafeGuaranteedRef { node in node.changing { body(node) } }
     }
 
     /// - Parameter copied: Bytes of nodes that had to be copied.
@@ -314,6 +315,11 @@ extension PackedTree {
 extension PackedTree {
     /// Records the current size as ``countedBytes``.
     func countBytes() { countedBytes = byteCount }
+
+    /// Frees the spare space of a tree that is one page. A small hash with field TTLs stays such a tree.
+    func fitLonePage() {
+        if isKnownUniquelyReferenced(&root), root.isPage { root.fit() }
+    }
 
     /// Puts a root that is a page into a run, and notes what a snapshot has to know without the pages.
     func prepareForEviction() {

@@ -158,7 +158,9 @@ extension TreeNode {
                 unsafe copied += branch.pointee.node.memoryBytes
             }
             defer { unsafe branch.pointee.refresh() }
-            return unsafe branch.pointee.node.withoutCounting { node in
+            // A method of the node would retain it for the whole change.
+            let child: Unmanaged<TreeNode> = unsafe .passUnretained(branch.pointee.node)
+            return unsafe child._withUnsafeGuaranteedRef { node in
                 keepsElements ? body(node, &copied) : node.changing { body(node, &copied) }
             }
         }

@@ -166,12 +166,63 @@ private func eight(_ number: UInt64) -> [UInt8] {
         #expect(try bench.get("k") == .text("kept"))
     }
 
+    @Test(arguments: [40, 600])
+    func `RESTORE keeps the order of a hash, and refuses a repeated field`(count: Int) throws {
+        let bench = StoreBench()
+        try bench.run("HSET h " + (0..<count).map { "f\($0) v" }.joined(separator: " "))
+        let names = try bench.ask("HKEYS h").elements.map(\.bytes)
+        func hash(_ names: [[UInt8]]) -> [UInt8] {
+            var output = RDBOutput(.redis)
+            output.beginValue(.hash, of: nil)
+            output.write(count: names.count)
+            for word in names.flatMap({ [$0, "v".bytes] }) { output.write(string: word) }
+            output.endPayload()
+            return output.take(atMost: .max)
+        }
+        #expect(try bench.dump("h") == hash(names))
+        for order in [names, Array(names.reversed())] {
+            #expect(try bench.restore("copy", hash(order), "REPLACE") == .ok)
+            let isSmall = count <= SmallHash.maximumFields
+            #expect(try bench.ask("HKEYS copy").elements.map(\.bytes) == (isSmall ? order : names))
+            bench.store._checkInvariants()
+        }
+        for repeated in [names[0], names[count - 1]] {
+            #expect(try bench.restore("bad", hash(names + [repeated])) == .error(.badPayload))
+        }
+    }
+
+    @Test func `DUMP gives the same bytes in the log as page by page outside it`() throws {
+        let bench = StoreBench()
+        let names = (0..<400).map { (number: Int) -> String in
+            "\(number)" + String(repeating: "x", count: number % 9 * number % 300)
+        }
+        let pairs = names.enumerated().map { "\($0) \($1)" }.joined(separator: " ")
+        for line in [
+            "RPUSH k \(names.joined(separator: " "))", "SADD k \(names.joined(separator: " "))",
+            "ZADD k \(pairs)", "HSET k \(pairs)",
+        ] {
+            try bench.run("DEL k")
+            try bench.run(line)
+            for steps in [1, 1024] {
+                bench.store.lookups.stepsAtOnce = steps
+                let logged = bench.apply(try KVCommand("DUMP", "k"), steps: 7)
+                #expect(try logged == .bytes(bench.dump("k")), "\(line.prefix(5))")
+            }
+        }
+    }
+
     @Test(.slow) func `RESTORE stops a short payload that stands for too much data`() throws {
         // Every entry repeats a field name of 2 MiB, which the payload holds once.
-        let fields = [[UInt8](repeating: 120, count: 2 << 20), []]
-        var node = RDBStreamNodeBuilder(RDBStreamID(milliseconds: 1, sequence: 0), fields: fields)
-        for number in 1...130 as ClosedRange<UInt64> {
-            node.append(RDBStreamID(milliseconds: 1, sequence: number), fields: fields)
+        let node = [UInt8](repeating: 120, count: 2 << 20).withUnsafeBytes { name in
+            func field(_ index: Int) -> UnsafeRawBufferPointer {
+                index == 0 ? name : UnsafeRawBufferPointer(start: nil, count: 0)
+            }
+            var node = RDBStreamNodeBuilder(
+                RDBStreamID(milliseconds: 1, sequence: 0), count: 2, field: field)
+            for number in 1...130 as ClosedRange<UInt64> {
+                node.append(RDBStreamID(milliseconds: 1, sequence: number), count: 2, field: field)
+            }
+            return node
         }
         var output = RDBOutput(.redis)
         output.beginValue(.streamListpacks, of: nil)

@@ -158,6 +158,15 @@ extension KVReply {
         #expect(kv.store.datasetBytes == before)
     }
 
+    @Test func `a small hash that gets a TTL keeps no spare space in its page`() throws {
+        try kv.run("HSET h a 1 b 2")
+        try kv.run("HEXPIRE h 9 FIELDS 1 b")
+        let tree = try #require(
+            "h".bytes.withView { kv.store.databases.first.peek(Key($0))?.tree })
+        #expect(
+            tree.root.memoryBytes == TreeNode(.hash, capacity: 1, in: tree.allocator).memoryBytes)
+    }
+
     @Test func `the state hash depends on the deadlines of fields`() throws {
         let other = StoreBench()
         try kv.run("HSETEX h PX 10 FIELDS 1 a 1")
@@ -209,6 +218,21 @@ extension KVReply {
         #expect(try kv.ask("OBJECT ENCODING h") == .text("hashtable"))
         #expect(try kv.ask("HMGET h " + names.joined(separator: " ")).words == names)
         kv.store._checkInvariants()
+    }
+
+    @Test func `does not hide the new fields of a large hash that has become small`() throws {
+        let names = Self.names(520)
+        try set(names)
+        #expect(try kv.run("HDEL h " + names[..<220].joined(separator: " ")) == .integer(220))
+        try set(Array(names[..<40]))
+        let (old, new) = (Array(names[220..<240]), Array(names[..<40]))
+        let clause = "FIELDS 61 missing " + (old + new).joined(separator: " ")
+        let codes = KVReply.array(
+            [KVReply.integer(-2)] + Array(repeating: KVReply.integer(1), count: 60))
+        #expect(try kv.run("HEXPIRE h 9 \(clause)") == codes)
+        #expect(try kv.run("HPERSIST h \(clause)") == codes)
+        #expect(try Array(kv.ask("HKEYS h").words.suffix(60)) == old + new)
+        #expect(try kv.run("HDEL h " + names.joined(separator: " ")) == .integer(340))
     }
 
     @Test func `stays when a value changes, and puts fields with a TTL first`() throws {

@@ -82,7 +82,45 @@ extension StoreBench {
     }
 }
 
+@Suite struct `Names of a stream's groups and consumers` {
+    @Test func `are distinct and sorted, whatever their length and common prefix`() throws {
+        let kv = StoreBench()
+        let names = [1, 6, 7, 8, 15, 16, 54, 55, 62, 63, 64, 260].flatMap { length in
+            ["a", "b"].map { String(repeating: "n", count: length - 1) + $0 }
+        }
+        for name in names.reversed() {
+            #expect(try kv.run("XGROUP CREATE s \(name) 0 MKSTREAM") == .ok)
+        }
+        for name in names { #expect(try kv.say("xgroup createConsumer s a \(name)") == "1") }
+        for name in names { #expect(try kv.say("XGROUP CREATECONSUMER s a \(name)") == "0") }
+        for line in ["XINFO GROUPS s", "xinfo consumers s a"] {
+            #expect(try kv.ask(line).elements.map { outline($0.elements[1]) } == names.sorted())
+        }
+    }
+}
+
 @Suite struct `Releasing and claiming stream entries` {
+    @Test func `many ids in one call give the same state as one at a time, in any order`() throws {
+        let (together, single) = (StoreBench(), StoreBench())
+        for bench in [together, single] {
+            for id in 1...160 { try bench.run("XADD s \(id) f v") }
+            try bench.run("XGROUP CREATE s g 0")
+            for consumer in ["a", "b", "a"] {
+                try bench.run("XREADGROUP GROUP g \(consumer) COUNT 50 STREAMS s >")
+            }
+        }
+        var ids: [Int] = Array(20...110) + [110, 5, 140, 155, 999, 19, 18]
+        for number in 0..<30 { ids.append(number * 37 % 161) }
+        func check(_ line: (_ ids: [Int]) -> String, _ ids: [Int]) throws {
+            let count = try ids.count { try single.run(line([$0])) == .integer(1) }
+            #expect(try together.run(line(ids)) == .integer(Int64(count)))
+            #expect(try together.ask("DUMP s") == single.ask("DUMP s"))
+        }
+        func list(_ ids: [Int]) -> String { ids.map { "\($0)" }.joined(separator: " ") }
+        try check({ "XNACK s g SILENT IDS \($0.count) \(list($0)) FORCE" }, ids)
+        try check({ "XACK s g \(list($0))" }, ids.map { $0 + 15 })
+    }
+
     let kv: StoreBench
 
     init() throws { kv = try .withGroups() }

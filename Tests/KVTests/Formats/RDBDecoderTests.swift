@@ -96,6 +96,17 @@ import Testing
         #expect(sum.value == 0xE9C6_D914_C4B8_D9CA)
     }
 
+    @Test func `computes the same checksum for a long input as byte by byte`() {
+        let bytes = (0..<70).map { UInt8(truncatingIfNeeded: $0 * 151) }
+        var single = CRC64()
+        for end in bytes.indices {
+            single.update(bytes[end...end])
+            var whole = CRC64()
+            whole.update(bytes[...end])
+            #expect(whole.value == single.value)
+        }
+    }
+
     @Test func `reads each encoding`() throws {
         for (hex, version, elements) in Self.values {
             #expect(try decode(payload(bytes(hex), version: version)) == elements, "\(hex)")

@@ -108,7 +108,7 @@ struct LongMemberTests {
         if isAltered {
             "f1".bytes.withUnsafeBytes { name in
                 withUnsafeBytes(of: UInt64(1).bigEndian) { deadline in
-                    ExpiringFields.withNameKey(ByteView(name)) {
+                    ExpiringFields.key(byName: ByteView(name)).withView {
                         _ = fields.put($0, ByteView(deadline))
                     }
                 }

@@ -56,12 +56,19 @@ package struct RDBInput {
     }
 
     mutating func byte() throws(RDBError) -> UInt8 {
-        if isAtEnd() { throw Self.truncated }
+        if index == end, isAtEnd() { throw Self.truncated }
         index += 1
         return buffer[index - 1]
     }
 
     mutating func bytes(_ count: Int) throws(RDBError) -> [UInt8] {
+        if count > 0, count <= end - index {
+            let range: Range<Int> = index..<index + count
+            index = range.upperBound
+            return unsafe buffer.withUnsafeBufferPointer {
+                unsafe Array(UnsafeBufferPointer(rebasing: $0[range]))
+            }
+        }
         var bytes: [UInt8] = []
         while bytes.count < count { bytes += try take(atMost: count - bytes.count) }
         return bytes

@@ -30,19 +30,28 @@ package struct RDBPayloadDecoder {
     package var kind: RDBValueKind? { value?.kind }
 
     /// The number of bytes that have been verified, read and decompressed.
-    package var work: Int { verifiedBytes + input.position + input.expandedBytes }
+    ///
+    /// This and ``awaitedString`` are stored, because a getter would make a caller in another module copy the decoder.
+    package private(set) var work: Int = 0
 
     /// Leaves longer strings and elements to the caller, which can decode them in slices. Streams are decoded as usual.
     package mutating func pause(atStringsAbove length: Int) { input.longBytes = length }
 
     /// The string for which the decoder has paused. Until ``supply(_:)``, it returns only ``RDBElement/progress``.
-    package var awaitedString: RDBStoredString? { input.awaited }
+    package private(set) var awaitedString: RDBStoredString?
 
     /// Takes the decoded bytes of the ``awaitedString``.
-    package mutating func supply(_ bytes: [UInt8]) { input.supply(bytes) }
+    package mutating func supply(_ bytes: [UInt8]) {
+        input.supply(bytes)
+        awaitedString = nil
+    }
 
     /// Returns nil after the last element. As in Redis, bytes between the value and the version are ignored.
     package mutating func next() throws(RDBError) -> RDBElement? {
+        defer {
+            work = verifiedBytes + input.position + input.expandedBytes
+            awaitedString = input.awaited
+        }
         if value != nil { return try value?.next(from: &input) }
         guard try verify(atMost: 64 << 10) else { return .progress }
         let code: UInt8 = try input.byte()

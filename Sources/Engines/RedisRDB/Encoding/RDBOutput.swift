@@ -20,6 +20,9 @@ package struct RDBOutput {
     /// The newest version that both Redis and Valkey load.
     package static let newestSharedVersion: Int = 11
 
+    /// A number or a length below this is written as that one byte.
+    @inlinable package static var shortLimit: Int { 1 << 6 }
+
     package init(_ dialect: RDBDialect) {
         self.dialect = dialect
     }
@@ -27,9 +30,12 @@ package struct RDBOutput {
     /// The number of bytes that wait to be taken, without the checksum.
     package var count: Int { bytes.count - takenCount }
 
+    package mutating func reserveCapacity(_ byteCount: Int) { bytes.reserveCapacity(byteCount) }
+
     /// Removes and returns the next bytes. The checksum follows the last bytes of an ended output, in addition to `limit`.
     package mutating func take(atMost limit: Int) -> [UInt8] {
-        var part: [UInt8] = Array(bytes[takenCount...].prefix(limit))
+        var part: [UInt8] =
+            takenCount == 0 && limit >= count ? bytes : Array(bytes[takenCount...].prefix(limit))
         checksum.update(part[...])
         takenCount += part.count
         guard count == 0 else { return part }
@@ -136,7 +142,7 @@ package struct RDBOutput {
 
     /// Writes a number in as few bytes as it needs.
     package mutating func write(number: UInt64) {
-        if number < 1 << 6 {
+        if number < Self.shortLimit {
             bytes.append(UInt8(number))
         } else if number < 1 << 14 {
             bytes.append(bigEndian: 0x4000 | number, width: 2)
@@ -170,8 +176,16 @@ package struct RDBOutput {
     package mutating func write(raw part: ArraySlice<UInt8>) { bytes += part }
 
     package mutating func write(string: UnsafeRawBufferPointer) {
+        guard string.count >= Self.shortLimit else {
+            return unsafe bytes.append(UInt8(string.count), followedBy: string)
+        }
         write(count: string.count)
-        unsafe bytes.append(contentsOf: string)
+        unsafe write(raw: string)
+    }
+
+    /// Writes bytes that are encoded already.
+    package mutating func write(raw part: UnsafeRawBufferPointer) {
+        unsafe bytes.append(contentsOf: part)
     }
 
     /// Writes a stream ID as two numbers.
@@ -222,11 +236,33 @@ extension RDBType {
 extension [UInt8] {
     /// Appends the lowest `width` bytes of a number.
     mutating func append(littleEndian number: UInt64, width: Int) {
-        for index in 0..<width { append(UInt8(truncatingIfNeeded: number >> (8 * index))) }
+        unsafe append(upTo: 8) { free in
+            unsafe free.storeBytes(of: number.littleEndian, as: UInt64.self)
+            return width
+        }
     }
 
     /// Appends the lowest `width` bytes of a number.
     mutating func append(bigEndian number: UInt64, width: Int) {
-        append(littleEndian: number.byteSwapped >> (64 - 8 * width), width: width)
+        append(littleEndian: number.byteSwapped &>> (64 - 8 * width), width: width)
+    }
+
+    mutating func append(_ first: UInt8, followedBy rest: UnsafeRawBufferPointer) {
+        unsafe append(upTo: 1 + rest.count) { free in
+            unsafe free[0] = first
+            unsafe UnsafeMutableRawBufferPointer(rebasing: free[1...]).copyMemory(from: rest)
+            return 1 + rest.count
+        }
+    }
+
+    /// Appends with one check of the capacity.
+    /// - Parameter fill: Gets at least `count` free bytes, and returns how many it has used.
+    @inline(__always)
+    private mutating func append(upTo count: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Int) {
+        append(addingCapacity: count) { (span: inout OutputSpan<UInt8>) in
+            unsafe span.withUnsafeMutableBufferPointer { free, used in
+                used = unsafe fill(UnsafeMutableRawBufferPointer(free))
+            }
+        }
     }
 }

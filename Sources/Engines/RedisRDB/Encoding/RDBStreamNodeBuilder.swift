@@ -8,23 +8,30 @@ package struct RDBStreamNodeBuilder {
     private var entries: Listpack = Listpack()
     private var entryCount: Int = 0
 
+    /// Returns one of an entry's alternating names and values. The bytes are copied at once.
+    package typealias Field = (_ index: Int) -> UnsafeRawBufferPointer
+
     /// Starts a node with its first entry.
-    /// - Parameter fields: Alternating names and values.
-    package init(_ id: RDBStreamID, fields: [[UInt8]]) {
+    /// - Parameter count: The number of names and values together.
+    package init(_ id: RDBStreamID, count: Int, field: Field) {
         base = id
-        sharedNames = Self.names(in: fields)
-        append(id, fields: fields)
+        sharedNames = stride(from: 0, to: count, by: 2).map { unsafe Array(field($0)) }
+        unsafe append(id, count: count, field: field)
     }
 
-    package mutating func append(_ id: RDBStreamID, fields: [[UInt8]]) {
-        let hasSharedNames: Bool = Self.names(in: fields) == sharedNames
+    package mutating func append(_ id: RDBStreamID, count: Int, field: Field) {
+        let hasSharedNames: Bool =
+            (count + 1) / 2 == sharedNames.count
+            && sharedNames.indices.allSatisfy {
+                unsafe sharedNames[$0].elementsEqual(field(2 * $0))
+            }
         let start: Int = entries.count
         entries.append(hasSharedNames ? 2 : 0)
         entries.append(Int64(bitPattern: id.milliseconds &- base.milliseconds))
         entries.append(Int64(bitPattern: id.sequence &- base.sequence))
-        if !hasSharedNames { entries.append(Int64(fields.count / 2)) }
-        for index in fields.indices where !hasSharedNames || index % 2 == 1 {
-            entries.append(string: fields[index])
+        if !hasSharedNames { entries.append(Int64(count / 2)) }
+        for index in 0..<count where !hasSharedNames || index % 2 == 1 {
+            unsafe entries.append(string: field(index))
         }
         entries.append(Int64(entries.count - start))
         entryCount += 1
@@ -36,7 +43,7 @@ package struct RDBStreamNodeBuilder {
         head.append(Int64(entryCount))
         head.append(0)  // Deleted entries.
         head.append(Int64(sharedNames.count))
-        for name in sharedNames { head.append(string: name) }
+        for name in sharedNames { unsafe name.withUnsafeBytes { unsafe head.append(string: $0) } }
         head.append(0)
 
         let size: Int = 7 + head.bytes.count + entries.bytes.count
@@ -52,10 +59,6 @@ package struct RDBStreamNodeBuilder {
         output.write(count: 16)
         output.write(fixedID: base)
         output.write(string: listpack)
-    }
-
-    private static func names(in fields: [[UInt8]]) -> [[UInt8]] {
-        stride(from: 0, to: fields.count, by: 2).map { fields[$0] }
     }
 }
 
@@ -79,17 +82,18 @@ private struct Listpack {
         endElement(from: start)
     }
 
-    mutating func append(string: [UInt8]) {
+    mutating func append(string: UnsafeRawBufferPointer) {
         let start: Int = bytes.count
         if string.count < 1 << 6 {
-            bytes.append(0x80 | UInt8(string.count))
+            unsafe bytes.append(0x80 | UInt8(string.count), followedBy: string)
         } else if string.count < 1 << 12 {
             bytes.append(bigEndian: 0xE000 | UInt64(string.count), width: 2)
+            unsafe bytes += string
         } else {
             bytes.append(0xF0)
             bytes.append(littleEndian: UInt64(string.count), width: 4)
+            unsafe bytes += string
         }
-        bytes += string
         endElement(from: start)
     }
 

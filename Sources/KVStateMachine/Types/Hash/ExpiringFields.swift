@@ -32,15 +32,66 @@ struct ExpiringFields {
 
     /// The deadline of a field, whether it is due or not.
     func deadline(of name: ByteView) -> Int64? {
-        Self.withNameKey(name) { elements.find($0).map { Int64(clamping: $0.value.leadingWord) } }
+        record(of: name).map { Int64(clamping: $0.value.leadingWord) }
+    }
+
+    /// A field's element by name.
+    @inline(__always)
+    private func record(of name: ByteView) -> Element? {
+        assert(WorkProbe.note())
+        let word: UInt64 = Self.namePrefix(ElementKey.hash(of: name)) | name.leadingWord >> 40
+        var isAtBoundary: Bool = false
+        let page: ByteView = elements.findPage { node in
+            let index: Int = node.lastBranch(upTo: word)
+            if node.branches[index].word == word { isAtBoundary = true }
+            return index
+        }
+        // Elements with this word may be in earlier pages too.
+        guard !isAtBoundary else { return elements.find(Self.key(byName: name)) }
+        var offset: Int = page.search(ElementKey(score: word, .empty), .orderedIndex).offset
+        while offset < page.count {
+            let element: Element = page.element(at: offset, .orderedIndex)
+            guard element.name.leadingWord == word else { return nil }
+            if element.name.count == Self.namePrefixBytes + name.count,
+                element.name.view(at: Self.namePrefixBytes, count: name.count) == name
+            {
+                return element
+            }
+            offset += element.bytes.count
+        }
+        return nil
     }
 
     /// A field that is not due.
     func find(_ name: ByteView, at now: Int64) -> HashField? {
         guard let deadline = deadline(of: name), deadline > now else { return nil }
-        return Self.withDeadlineKey(deadline, name) {
-            elements.find($0).map(HashField.init(expiring:))
-        }
+        return elements.find(Self.key(deadline, name)).map(HashField.init(expiring:))
+    }
+
+    /// Where the two elements of a field are. It is valid until the tree changes.
+    struct Place {
+        /// The index of the element by name, or at which it would be inserted.
+        fileprivate var byName: Int = 0
+        /// The size of that element, and the index of the other one; nil if the field has no TTL.
+        fileprivate var recordBytes: Int?
+        fileprivate var byDeadline: Int?
+    }
+
+    /// The indexes by deadline at which the last field was found and inserted. Fields with one deadline are slow to search.
+    struct Hints {
+        fileprivate var (found, inserted): (Int, Int) = (0, 0)
+    }
+
+    /// Finds a field for a change, whether it is due or not.
+    func locate(_ name: ByteView, _ hints: inout Hints) -> (field: HashField?, place: Place) {
+        let (byName, record): (Int, Element?) = elements.search(Self.key(byName: name))
+        guard let record else { return (nil, Place(byName: byName)) }
+        let (byDeadline, element): (Int, Element?) = elements.search(
+            Self.key(Int64(clamping: record.value.leadingWord), name), hint: &hints.found)
+        var place: Place = Place(byName: byName, recordBytes: record.bytes.count)
+        guard let element, byDeadline < byName else { return (nil, place) }
+        place.byDeadline = byDeadline
+        return (HashField(expiring: element), place)
     }
 
     /// Visits the names and deadlines in the order of the names' hashes, until `body` returns false. Due fields are included.
@@ -67,9 +118,7 @@ struct ExpiringFields {
                 isConsistent = false
                 return false
             }
-            let recorded: ByteView? = Self.withNameKey(HashField(expiring: element).name) {
-                elements.find($0)?.value
-            }
+            let recorded: ByteView? = record(of: HashField(expiring: element).name)?.value
             isConsistent = recorded.map { $0 == element.name[0..<Self.deadlineBytes] } ?? false
             return isConsistent
         }
@@ -83,37 +132,47 @@ extension ExpiringFields {
     /// Probes the elements that a change of a field's deadline will use.
     func probe(_ name: ByteView, expiringAt new: Int64?) {
         // Once an element is removed, a search for it ends at the next one.
-        func probe(_ key: ByteView) {
-            elements.require(elements.search(elements.type.key(of: key)).place + 1)
-        }
-        Self.withNameKey(name, probe)
+        func probe(_ key: ElementName) { elements.require(elements.search(key).place + 1) }
+        probe(Self.key(byName: name))
         for case let deadline? in [deadline(of: name), new] where deadline > 0 {
-            Self.withDeadlineKey(deadline, name, probe)
+            probe(Self.key(deadline, name))
         }
     }
 
-    /// Adds a field, or replaces one that has the deadline `old`.
+    /// Adds a field, or replaces the one that ``locate(_:_:)`` has found.
     /// - Parameters:
-    ///   - name: The name and the value must not point into the tree.
+    ///   - name: Must not point into the tree. The value may.
     ///   - deadline: Must be positive.
-    static func add(
-        _ name: ByteView, _ value: ByteView, deadline: Int64, replacing old: Int64? = nil,
-        to tree: PackedTree
+    static func put(
+        _ name: ByteView, _ value: ByteView, deadline: Int64, at place: Place, in tree: PackedTree,
+        _ hints: inout Hints
     ) {
-        if let old, old != deadline { withDeadlineKey(old, name) { _ = tree.remove($0) } }
-        withDeadlineKey(deadline, name) { key in
-            tree.put(key, value)
-            withNameKey(name) { _ = tree.put($0, key[0..<deadlineBytes]) }
+        let byDeadline: ElementName = key(deadline, name)
+        byDeadline.withView { bytes in
+            ElementKey(inOrder: bytes).withElement(.orderedIndex, value, for: tree) { element in
+                tree.write(
+                    key(byName: name), bytes[0..<deadlineBytes], at: place.byName,
+                    replacing: place.recordBytes)
+                if let old = place.byDeadline { tree.remove(at: old) }
+                let index: Int = tree.elements.search(byDeadline, hint: &hints.inserted).place
+                tree.insert(element, at: index)
+            }
         }
+    }
+
+    /// Removes the field that ``locate(_:_:)`` has found, if there was one.
+    static func remove(at place: Place, from tree: PackedTree) {
+        guard let byDeadline = place.byDeadline else { return }
+        tree.remove(at: place.byName)
+        tree.remove(at: byDeadline)
     }
 
     /// Removes a field that has this deadline.
     /// - Parameter name: May point into the tree.
     static func remove(_ name: ByteView, deadline: Int64, from tree: PackedTree) {
-        withDeadlineKey(deadline, name) { key in
-            tree.remove(key)
-            withNameKey(key[deadlineBytes..<key.count]) { _ = tree.remove($0) }
-        }
+        let byName: ElementName = key(byName: name)
+        tree.remove(key(deadline, name))
+        tree.remove(byName)
     }
 }
 
@@ -122,28 +181,19 @@ extension ExpiringFields {
 extension ExpiringFields {
     private static func namePrefix(_ hash: UInt32) -> UInt64 { nameTag | UInt64(hash) << 24 }
 
-    static func withNameKey<Result>(_ name: ByteView, _ body: (ByteView) -> Result)
-        -> Result
-    {
-        withKey(namePrefix(ElementKey.hash(of: name)), namePrefixBytes, name, body)
+    @inline(__always)
+    static func key(byName name: ByteView) -> ElementName {
+        var key: ElementName = ElementName()
+        key.append(namePrefix(ElementKey.hash(of: name)) >> 24, width: namePrefixBytes)
+        key.append(text: name)
+        return key
     }
 
-    private static func withDeadlineKey<Result>(
-        _ deadline: Int64, _ name: ByteView, _ body: (ByteView) -> Result
-    ) -> Result {
-        withKey(UInt64(deadline), deadlineBytes, name, body)
-    }
-
-    /// Calls `body` with the topmost bytes of `prefix`, followed by a copy of the name.
-    private static func withKey<Result>(
-        _ prefix: UInt64, _ prefixBytes: Int, _ name: ByteView, _ body: (ByteView) -> Result
-    ) -> Result {
-        unsafe withUnsafeTemporaryAllocation(byteCount: 8 + name.count, alignment: 8) { buffer in
-            let end: Int = prefixBytes + name.count
-            unsafe buffer.storeBytes(of: prefix.bigEndian, as: UInt64.self)
-            unsafe UnsafeMutableRawBufferPointer(rebasing: buffer[prefixBytes..<end]).copyMemory(
-                from: name.buffer)
-            return unsafe body(ByteView(UnsafeRawBufferPointer(buffer))[0..<end])
-        }
+    @inline(__always)
+    private static func key(_ deadline: Int64, _ name: ByteView) -> ElementName {
+        var key: ElementName = ElementName()
+        key.append(UInt64(deadline))
+        key.append(text: name)
+        return key
     }
 }

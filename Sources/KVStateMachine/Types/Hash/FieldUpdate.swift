@@ -11,10 +11,13 @@ struct FieldUpdate: LongWork {
     /// How many fields the current pass has left.
     private var left: Int
     private var isChecking: Bool
+    /// True if the checking pass needs no lookups, because the values are too short to exceed the limit of a reply.
+    private let isCertainToPass: Bool
     private var hasWritten: Bool = false
     /// The size of the values that the checking pass has found.
     private var replySize: ReplyBudget = ReplyBudget()
     private var replies: [KVReply] = []
+    private var hints: HashEditor.Hints = HashEditor.Hints()
     /// Set if the fields are taken in the order of their hashes.
     private var order: ElementOrder?
     private var isSorting: Bool = false
@@ -33,7 +36,9 @@ struct FieldUpdate: LongWork {
         if operation == .set, request.conditions.contains(entry == nil ? .xx : .nx) {
             return FinishedWork(reply: .integer(0))
         }
-        var update: FieldUpdate = FieldUpdate(request, call, key, at: keyspace.now)
+        let bound: Int = operation.returnsValues ? entry?.fieldSizeBound ?? 0 : 0
+        var update: FieldUpdate = FieldUpdate(
+            request, call, key, valueBound: bound, at: keyspace.now)
         if keyspace.isTiered {
             update.order = ElementOrder(request, call, changing: entry, in: keyspace)
             update.isSorting = update.order != nil
@@ -42,7 +47,7 @@ struct FieldUpdate: LongWork {
     }
 
     private init(
-        _ request: FieldRequest, _ call: CommandCall, _ key: Key, at now: Int64
+        _ request: FieldRequest, _ call: CommandCall, _ key: Key, valueBound: Int, at now: Int64
     ) {
         self.key = key.bytes.bytes
         self.request = request
@@ -51,6 +56,9 @@ struct FieldUpdate: LongWork {
         left = request.fieldCount
         isChecking =
             request.operation.returnsValues || !request.conditions.isDisjoint(with: [.fnx, .fxx])
+        isCertainToPass =
+            request.operation.returnsValues && valueBound <= KVStore.maximumReplyBytes / left
+        if request.operation != .set { replies.reserveCapacity(min(left, 1024)) }
     }
 
     func isReady(for steps: Int, in keyspace: borrowing Keyspace) -> Bool {
@@ -119,7 +127,9 @@ struct FieldUpdate: LongWork {
             left -= 1
             if isChecking {
                 steps -= 1
-                if let refusal = check(editor.find(name), semantics) { return refusal }
+                if !isCertainToPass, let refusal = check(editor.find(name), semantics) {
+                    return refusal
+                }
                 if left == 0 { (isChecking, left, call.position) = (false, request.fieldCount, 0) }
             } else {
                 steps -= Self.stepsPerChange
@@ -154,22 +164,20 @@ struct FieldUpdate: LongWork {
     /// - Returns: How many bytes of values were copied.
     private mutating func update(_ name: ByteView, _ editor: HashEditor) -> Int {
         let returnsValue: Bool = request.operation.returnsValues
-        guard let field = editor.find(name) else {
+        let slot: HashEditor.Slot = editor.locate(name, &hints)
+        guard let field = editor.field(in: slot) else {
             replies.append(returnsValue ? .null : .integer(-2))
             return 0
         }
         let (code, deadline): (Int64, Int64?) = outcome(for: field.deadline)
-        let value: [UInt8] = returnsValue || code == 1 ? field.value.bytes : []
-        replies.append(returnsValue ? .bytes(value) : .integer(code))
+        replies.append(returnsValue ? .bytes(field.value.bytes) : .integer(code))
         if code == 2 {
-            editor.remove(name)
+            editor.remove(slot)
         } else if code == 1 {
             hasWritten = true
-            unsafe value.withUnsafeBytes {
-                _ = unsafe editor.set(name, ByteView($0), deadline: deadline)
-            }
+            editor.replace(slot, with: field.value, deadline: deadline, &hints)
         }
-        return 2 * value.count
+        return returnsValue || code == 1 ? 2 * field.value.count : 0
     }
 
     /// What happens to a field that exists.
@@ -198,4 +206,15 @@ struct FieldUpdate: LongWork {
 extension FieldRequest.Operation {
     /// Whether the reply contains the value of each field.
     var returnsValues: Bool { self == .getAndExpire || self == .getAndDelete }
+}
+
+extension Entry {
+    /// No field of the hash is larger than this. It takes O(1) time, and never needs the disk.
+    fileprivate var fieldSizeBound: Int {
+        guard let tree else { return valueLength }
+        func bound(_ root: TreeNode) -> Int {
+            root.branches.lazy.map(\.extent.bytes).max() ?? root.extent.bytes
+        }
+        return max(bound(tree.root), tree.secondary.map { bound($0.root) } ?? 0)
+    }
 }

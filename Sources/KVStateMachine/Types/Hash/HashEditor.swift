@@ -27,26 +27,46 @@ struct HashEditor {
     }
 
     private func setWithExpiry(_ name: ByteView, _ value: ByteView, deadline: Int64?) -> Bool {
-        let old: Int64? = tree.elements.expiringFields?.deadline(of: name)
-        if let old, deadline ?? now <= now { removeExpiring(name, deadline: old) }
-        let wasExpiring: Bool = old.map { $0 > now } ?? false
-        guard let deadline else { return putPersistent(name, value) && !wasExpiring }
-        let wasPersistent: Bool = old == nil && removePersistent(name)
-        if deadline > now {
-            tree.changeSecondary {
-                ExpiringFields.add(name, value, deadline: deadline, replacing: old, to: $0)
-            }
+        var hints: Hints = Hints()
+        guard let deadline else {
+            let (old, place): (HashField?, ExpiringFields.Place) = locateExpiring(name, &hints)
+            guard let oldDeadline = old?.deadline else { return putPersistent(name, value) }
+            replace(
+                Slot(name: name, stored: old, expiring: place), with: value, deadline: nil, &hints)
+            return oldDeadline <= now
         }
-        return !wasExpiring && !wasPersistent
+        let slot: Slot = locate(name, &hints)
+        let isNew: Bool = field(in: slot) == nil
+        if deadline > now {
+            replace(slot, with: value, deadline: deadline, &hints)
+        } else {
+            remove(slot)
+        }
+        return isNew
+    }
+
+    /// Adds a field without a TTL whose name the hash does not have.
+    /// - Parameter isLast: True if the key is known to sort after those of all fields.
+    func add(_ key: ElementKey, _ value: ByteView, isLast: Bool = false) {
+        guard !tree.isSmallHash else {
+            return writeIntoSmallHash(key, value, at: tree.count, replacing: nil)
+        }
+        let index: Int = isLast ? tree.count : tree.elements.search(key).place
+        key.withElement(.hash, value, for: tree) { tree.insert($0, at: index) }
     }
 
     /// - Returns: Whether the field existed.
     @discardableResult
     func remove(_ name: ByteView) -> Bool {
-        if removePersistent(name) { return true }
-        guard let deadline = tree.elements.expiringFields?.deadline(of: name), deadline > now
-        else { return false }
-        removeExpiring(name, deadline: deadline)
+        guard tree.secondary != nil else {
+            guard let index = locatePersistent(name)?.index else { return false }
+            tree.remove(at: index)
+            return true
+        }
+        var hints: Hints = Hints()
+        let slot: Slot = locate(name, &hints)
+        guard field(in: slot) != nil else { return false }
+        remove(slot)
         return true
     }
 
@@ -59,7 +79,7 @@ struct HashEditor {
             let deadline = first.deadline, deadline <= now
         {
             budget -= 1 + first.name.count / Semantics.bytesPerStep
-            removeExpiring(first.name, deadline: deadline)
+            tree.changeSecondary { ExpiringFields.remove(first.name, deadline: deadline, from: $0) }
             count += 1
         }
         return count
@@ -72,18 +92,6 @@ struct HashEditor {
         tree.changeSecondary { $0.remove(0..<$0.count) }
     }
 
-    private func removeExpiring(_ name: ByteView, deadline: Int64) {
-        tree.changeSecondary { ExpiringFields.remove(name, deadline: deadline, from: $0) }
-    }
-
-    private func removePersistent(_ name: ByteView) -> Bool {
-        guard tree.isSmallHash else { return tree.remove(name) }
-        var index: Int = 0
-        guard tree.root.findField(ElementKey(name), index: &index) != nil else { return false }
-        tree.remove(at: index)
-        return true
-    }
-
     /// - Returns: Whether the field was not among those without a TTL.
     @inline(__always)
     private func putPersistent(_ name: ByteView, _ value: ByteView) -> Bool {
@@ -94,7 +102,17 @@ struct HashEditor {
         let key: ElementKey = ElementKey(name)
         var index: Int = 0
         let oldBytes: Int? = tree.root.findField(key, index: &index)?.bytes.count
+        writeIntoSmallHash(key, value, at: index, replacing: oldBytes)
+        return oldBytes == nil
+    }
+
+    /// - Parameter place: The index of the old field, or the end for a new one.
+    @inline(__always)
+    private func writeIntoSmallHash(
+        _ key: ElementKey, _ value: ByteView, at place: Int, replacing oldBytes: Int?
+    ) {
         key.withElement(.hash, value, for: tree) { element in
+            var index: Int = place
             let count: Int = tree.count + (oldBytes == nil ? 1 : 0)
             let bytes: Int = tree.root.extent.bytes - (oldBytes ?? 0) + element.count
             let staysSmall: Bool = SmallHash.fits(count: count, bytes: bytes)
@@ -104,7 +122,6 @@ struct HashEditor {
             }
             tree.write(element, at: index, replacing: oldBytes)
         }
-        return oldBytes == nil
     }
 
     private func sort() {
@@ -113,6 +130,79 @@ struct HashEditor {
             tree.type, byteCount: tree.root.extent.bytes, in: tree.allocator)
         for element in tree.elements.sortedByHash() { builder.append(element.bytes) }
         tree.replaceRoot(with: builder.finish())
+    }
+}
+
+// MARK: - Changes with one lookup
+
+extension HashEditor {
+    typealias Hints = ExpiringFields.Hints
+
+    /// Where a field is stored, or would be. It is valid until the next change.
+    struct Slot {
+        fileprivate let name: ByteView
+        /// The field, even if it is due.
+        fileprivate let stored: HashField?
+        fileprivate let expiring: ExpiringFields.Place
+        /// The index of a field without a TTL.
+        fileprivate var index: Int?
+    }
+
+    func locate(_ name: ByteView, _ hints: inout Hints) -> Slot {
+        // These fields come first, because the search among the others may be linear.
+        let (field, place): (HashField?, ExpiringFields.Place) = locateExpiring(name, &hints)
+        guard field == nil, let (index, element) = locatePersistent(name) else {
+            return Slot(name: name, stored: field, expiring: place)
+        }
+        return Slot(name: name, stored: HashField(element), expiring: place, index: index)
+    }
+
+    /// The field in a slot, unless it is due.
+    func field(in slot: Slot) -> HashField? {
+        slot.stored?.deadline.map { $0 <= now } == true ? nil : slot.stored
+    }
+
+    /// Gives a slot a new field.
+    /// - Parameters:
+    ///   - value: May be that of the slot's own field.
+    ///   - deadline: Must be in the future. It may be nil only if the slot's field has a TTL.
+    func replace(_ slot: Slot, with value: ByteView, deadline: Int64?, _ hints: inout Hints) {
+        guard let deadline else {
+            add(ElementKey(slot.name), value)
+            return remove(slot)
+        }
+        tree.changeSecondary {
+            ExpiringFields.put(
+                slot.name, value, deadline: deadline, at: slot.expiring, in: $0, &hints)
+        }
+        if let index = slot.index { tree.remove(at: index) }
+    }
+
+    func remove(_ slot: Slot) {
+        if let index = slot.index { return tree.remove(at: index) }
+        guard slot.stored != nil else { return }
+        tree.changeSecondary { ExpiringFields.remove(at: slot.expiring, from: $0) }
+    }
+
+    private func locateExpiring(_ name: ByteView, _ hints: inout Hints) -> (
+        HashField?, ExpiringFields.Place
+    ) {
+        tree.elements.expiringFields?.locate(name, &hints) ?? (nil, ExpiringFields.Place())
+    }
+
+    @inline(__always)
+    private func locatePersistent(_ name: ByteView) -> (index: Int, element: Element)? {
+        let key: ElementKey = ElementKey(name)
+        // A large hash that has become small is still sorted, apart from the fields that were added since.
+        if !tree.isSmallHash || tree.root.hasAscendingBranches {
+            if case (let index, let element?) = tree.elements.search(key) {
+                return (index, element)
+            }
+            guard tree.isSmallHash else { return nil }
+        }
+        var index: Int = 0
+        let element: Element? = tree.root.findField(key, index: &index)
+        return element.map { (index, $0) }
     }
 }
 

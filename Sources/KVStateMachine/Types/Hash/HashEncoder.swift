@@ -2,7 +2,7 @@
 
 internal import SwiftRaftRDB
 
-/// Encodes a hash. Its elements are the fields without a TTL, followed by the elements of its ``ExpiringFields``.
+/// Encodes a hash with field TTLs. Its elements are the fields without a TTL, followed by the elements of its ``ExpiringFields``.
 final class HashEncoder: CollectionEncoder {
     private let key: RDBKey?
     private let layout: CollectionLayout

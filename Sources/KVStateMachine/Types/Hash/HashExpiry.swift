@@ -108,13 +108,14 @@ extension FieldExpiryCommands {
         _ call: inout CommandCall, in unit: CommandCall.TimeUnit, in keyspace: borrowing Keyspace
     ) throws(KVError) -> KVAnswer {
         let key: Key = call.key()
-        _ = try FieldRequest(.read, &call)
+        let count: Int = try FieldRequest(.read, &call).fieldCount
         let fields: HashFields = try keyspace.fields(of: key)
         let start: Int64 =
             unit == .seconds || unit == .milliseconds ? call.now : keyspace.clock.lead
         let factor: Int64 = unit == .seconds || unit == .unixSeconds ? 1000 : 1
         var names: KeptArguments = KeptArguments(call)
         var replies: [KVReply] = []
+        replies.reserveCapacity(min(count, 1024))
         return .inParts(in: keyspace) { _, steps in
             names.take { call in
                 while steps > 0, !call.isEmpty {

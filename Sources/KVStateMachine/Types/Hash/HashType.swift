@@ -14,7 +14,8 @@ extension TypeDescriptor {
             return entry.elements.fitListpack ? "listpack" : "hashtable"
         },
         rdb: RDBCodec { key, layout, now in
-            HashEncoder(of: key, layout, at: now)
+            guard layout.expiringBytes > 0 else { return SequenceEncoder(.hash, of: key, layout) }
+            return HashEncoder(of: key, layout, at: now)
         } restorer: { first, allocator in
             if case .field = first { HashRestorer(allocator) } else { nil }
         })
@@ -27,6 +28,10 @@ extension CommandSpec.Group {
 private final class HashRestorer: CollectionRestorer {
     let tree: PackedTree
     let searches: Bool = true
+    /// The highest ``ElementKey/word`` so far. The payload of a large hash from kvd has them in ascending order.
+    private var highestWord: UInt64 = 0
+    /// A bit for the hash of each name so far. It saves most of the linear searches for duplicates in a ``SmallHash``.
+    private var seen: InlineArray<64, UInt64> = InlineArray(repeating: 0)
 
     init(_ allocator: SlabAllocator) { tree = PackedTree(.hash, in: allocator) }
 
@@ -34,9 +39,26 @@ private final class HashRestorer: CollectionRestorer {
         guard case .field(let name, let value, let expiry) = element else { throw .badPayload }
         let hash: HashEditor = HashEditor(tree, now: now)
         let isNew: Bool = name.withView { name in
-            value.withView { hash.set(name, $0, deadline: expiry) }
+            value.withView { value in
+                let key: ElementKey = ElementKey(name)
+                let isLast: Bool = key.word > highestWord
+                guard note(key) || isLast, expiry == nil else {
+                    return hash.set(name, value, deadline: expiry)
+                }
+                hash.add(key, value, isLast: isLast)
+                return true
+            }
         }
         guard isNew else { throw .badPayload }
+    }
+
+    /// - Returns: True if the name's bit was not set yet, so that it cannot be a duplicate.
+    private func note(_ key: ElementKey) -> Bool {
+        let (index, bit): (Int, UInt64) = (Int(key.word >> 58), 1 &<< (key.word >> 52))
+        let isFirst: Bool = seen[index] & bit == 0
+        seen[index] |= bit
+        highestWord = max(highestWord, key.word)
+        return isFirst
     }
 
     func probe(_ element: RDBElement) {

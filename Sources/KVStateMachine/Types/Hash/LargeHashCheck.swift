@@ -28,7 +28,7 @@ struct LargeHashCheck {
             guard element.name.count >= ExpiringFields.deadlineBytes,
                 element.name.leadingWord <= UInt64(Int64.max)
             else { return false }
-            sum &+= ExpiringFields.withNameKey(HashField(expiring: element).name) {
+            sum &+= ExpiringFields.key(byName: HashField(expiring: element).name).withView {
                 Self.digest(of: $0, deadline: element.name.leadingWord)
             }
             return true

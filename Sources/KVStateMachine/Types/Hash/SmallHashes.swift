@@ -44,7 +44,11 @@ extension Elements {
             all.append(element)
             return true
         }
-        return all.sorted { $0.precedes($1) }
+        // Each number is a hash and an index. They are much faster to compare and move than elements.
+        var order: [UInt64] = all.indices.map { UInt64(all[$0].hash) << 32 | UInt64($0) }
+        func element(_ number: UInt64) -> Element { all[Int(number & 0xFFFF_FFFF)] }
+        order.sort { $0 >> 32 != $1 >> 32 ? $0 < $1 : element($0).name < element($1).name }
+        return order.map(element)
     }
 }
 
@@ -78,6 +82,13 @@ extension ByteView {
 }
 
 extension TreeNode {
+    /// True if the node has several children, and their first fields are sorted. Then its other fields probably are too.
+    @inline(__always)
+    var hasAscendingBranches: Bool {
+        branches.count > 1
+            && (1..<branches.count).allSatisfy { branches[$0 - 1].word < branches[$0].word }
+    }
+
     /// Finds a field in the pages of a small hash: see ``ByteView/findField(_:index:)``.
     func findField(_ key: ElementKey, index: inout Int) -> Element? {
         assert(WorkProbe.note(bytes: 8))

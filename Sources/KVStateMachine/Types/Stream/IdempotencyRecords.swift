@@ -78,26 +78,30 @@ extension Elements {
 extension PackedTree {
     func setIdempotency(_ settings: IdempotencySettings) {
         put(
-            StreamSubelement.settings.name(), UInt64(bitPattern: settings.duration),
-            UInt64(bitPattern: settings.maximumSize), UInt64(bitPattern: settings.added),
-            UInt64(bitPattern: settings.duplicates))
+            StreamSubelement.settings.name(),
+            numbers: [
+                UInt64(bitPattern: settings.duration), UInt64(bitPattern: settings.maximumSize),
+                UInt64(bitPattern: settings.added), UInt64(bitPattern: settings.duplicates),
+            ])
     }
 
     /// Adds a record, which replaces an earlier one of the token. A producer that has too many loses its oldest.
     ///
     /// The counters of ``IdempotencySettings`` do not change.
     func addRecord(_ token: ByteView, of name: ByteView, _ id: EntryID) {
-        let producer: UInt64 = noteProducer(name, with: id)
-        removeRecord(StreamSubelement.token.name(producer, text: token), of: producer)
+        let (producer, isNew): (UInt64, Bool) = noteProducer(name, with: id)
+        if !isNew { removeRecord(StreamSubelement.token.name(producer, text: token), of: producer) }
         let number: UInt64 = takeNumber()
         put(
-            StreamSubelement.token.name(producer, text: token), id.milliseconds, id.sequence, number
+            StreamSubelement.token.name(producer, text: token),
+            numbers: [id.milliseconds, id.sequence, number]
         )
         put(
             StreamSubelement.record.name(producer, id.milliseconds, id.sequence, number),
-            token.bytes
+            value: token
         )
-        put(StreamSubelement.recordExpiry.name(id.milliseconds, id.sequence, number), [])
+        put(StreamSubelement.recordExpiry.name(id.milliseconds, id.sequence, number), value: .empty)
+        guard !isNew else { return }
         let records: Range<Int> = elements.records(of: producer)
         guard records.count > max(1, elements.idempotency.maximumSize) else { return }
         let oldest: ByteView = elements.element(at: records.lowerBound).record.token
@@ -108,15 +112,18 @@ extension PackedTree {
     /// - Complexity: O(log n).
     func removeExpiredProducers(at now: Int64) {
         let oldest: UInt64 = elements.idempotency.oldestMilliseconds(at: now)
-        func expired(_ kind: StreamSubelement) -> Range<Int> {
-            elements.places(from: kind.name(), to: kind.name(oldest))
-        }
-        remove(expired(.recordExpiry))
+        remove(
+            elements.places(
+                from: StreamSubelement.recordExpiry.name(),
+                to: StreamSubelement.recordExpiry.name(oldest)))
+        let firstLive: ElementName = StreamSubelement.producerExpiry.name(oldest)
         for _ in 0..<2 {
-            guard let place = expired(.producerExpiry).first else { return }
+            let place: Int = elements.place(of: StreamSubelement.producerExpiry.name())
+            guard place < count else { return }
             let element: Element = elements.element(at: place)
+            guard firstLive.withView({ element.name < $0 }) else { return }
             let number: UInt64 = element.nameNumber(2)
-            let name: [UInt8] = StreamSubelement.producer.name(text: element.value)
+            let name: ElementName = StreamSubelement.producer.name(text: element.value)
             remove(at: place)
             remove(name)
             for kind in [StreamSubelement.record, .token] {
@@ -133,26 +140,26 @@ extension PackedTree {
     }
 
     /// Creates a producer, or extends its lifetime to that of a new record.
-    /// - Returns: The producer's number.
-    private func noteProducer(_ name: ByteView, with id: EntryID) -> UInt64 {
-        let key: [UInt8] = StreamSubelement.producer.name(text: name)
+    private func noteProducer(_ name: ByteView, with id: EntryID) -> (number: UInt64, isNew: Bool) {
+        let key: ElementName = StreamSubelement.producer.name(text: name)
         let number: UInt64
-        if let known = elements.find(key) {
+        let known: Element? = elements.find(key)
+        if let known {
             number = known.producer.number
             let latest: EntryID = known.value.id(1)
-            guard id > latest else { return number }
+            guard id > latest else { return (number, false) }
             remove(
                 StreamSubelement.producerExpiry.name(latest.milliseconds, latest.sequence, number))
         } else {
             number = takeNumber()
         }
-        put(key, number, id.milliseconds, id.sequence)
-        put(StreamSubelement.producerExpiry.name(id.milliseconds, id.sequence, number), name.bytes)
-        return number
+        put(key, numbers: [number, id.milliseconds, id.sequence])
+        put(StreamSubelement.producerExpiry.name(id.milliseconds, id.sequence, number), value: name)
+        return (number, known == nil)
     }
 
     /// - Parameter token: The name of the record's ``StreamSubelement/token`` element, which need not exist.
-    private func removeRecord(_ token: [UInt8], of producer: UInt64) {
+    private func removeRecord(_ token: ElementName, of producer: UInt64) {
         guard let value = elements.find(token)?.value else { return }
         let (id, number): (EntryID, UInt64) = (value.id(0), value.number(2))
         remove(token)

@@ -44,11 +44,13 @@ extension PackedTree {
     func buildIdleIndex(of group: UInt64, indexed: inout Int, _ steps: inout Int) -> Bool {
         while steps > 0 {
             guard let place = elements.deliveries(of: group).dropFirst(indexed).first else {
-                put(StreamSubelement.idleIndex.name(group), [])
+                put(StreamSubelement.idleIndex.name(group), value: .empty)
                 return true
             }
             let element: Element = elements.element(at: place)
-            put(Self.idleName(of: element.entryID, in: group, at: element.delivery.time), [])
+            put(
+                Self.idleName(of: element.entryID, in: group, at: element.delivery.time),
+                value: .empty)
             indexed += 1
             steps -= 1
         }
@@ -62,7 +64,7 @@ extension PackedTree {
     func updateIdleIndex(of group: UInt64, _ id: EntryID, from old: Int64?, to new: Int64?) {
         guard elements.hasIdleIndex(group) else { return }
         if let old { remove(Self.idleName(of: id, in: group, at: old)) }
-        if let new { put(Self.idleName(of: id, in: group, at: new), []) }
+        if let new { put(Self.idleName(of: id, in: group, at: new), value: .empty) }
     }
 
     /// - Complexity: O(log n).
@@ -72,7 +74,7 @@ extension PackedTree {
         remove(StreamSubelement.idleIndex.name(group))
     }
 
-    static func idleName(of id: EntryID, in group: UInt64, at time: Int64) -> [UInt8] {
+    static func idleName(of id: EntryID, in group: UInt64, at time: Int64) -> ElementName {
         StreamSubelement.idleEntry.name(group, time.inNameOrder, id.milliseconds, id.sequence)
     }
 }

@@ -158,24 +158,16 @@ extension PackedTree {
         let consumer = delivery.consumer
         let pending = elements.place(of: StreamElement.pending.name(group, consumer, id: ids[0]))
         for (offset, id) in ids.enumerated() {
-            insert(StreamElement.pending.name(group, consumer, id: id), [], at: pending + offset)
+            write(StreamElement.pending.name(group, consumer, id: id), .empty, at: pending + offset)
         }
-        let value = delivery.bytes
-        for (offset, id) in ids.enumerated() {
-            insert(StreamElement.delivery.name(group, id: id), value, at: later.lowerBound + offset)
+        delivery.withValue { value in
+            for (offset, id) in ids.enumerated() {
+                let name: ElementName = StreamElement.delivery.name(group, id: id)
+                write(name, value, at: later.lowerBound + offset)
+            }
         }
         guard elements.hasIdleIndex(group) else { return }
         for id in ids { updateIdleIndex(of: group, id, from: nil, to: delivery.time) }
-    }
-
-    private func insert(_ name: [UInt8], _ value: [UInt8], at place: Int) {
-        unsafe name.withUnsafeBytes { name in
-            unsafe value.withUnsafeBytes { value in
-                unsafe ElementKey(inOrder: ByteView(name)).withElement(.stream, ByteView(value)) {
-                    insert($0, at: place)
-                }
-            }
-        }
     }
 
     /// Removes up to `most` of a consumer's pending entries, lowest id first.

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
-
 /// The kinds of elements in a stream's tree.
 ///
 /// Each element's name begins with the byte of its kind, and the elements are sorted by name.
@@ -22,37 +20,21 @@ enum StreamElement: UInt8 {
     case stream, group, consumer, name, delivery, pending, entry
 
     /// Builds the name of an element of this kind.
-    func name(_ numbers: UInt64..., id: EntryID? = nil, text: ByteView = .empty) -> [UInt8] {
-        var writer = ByteWriter(capacity: 17 + 8 * numbers.count + text.count)
-        unsafe writer.write(upTo: 17 + 8 * numbers.count) { free in
-            var end: Int = 1
-            func write(_ number: UInt64) {
-                unsafe free.storeBytes(of: number.bigEndian, toByteOffset: end, as: UInt64.self)
-                end += 8
-            }
-            unsafe free[0] = rawValue
-            for number in numbers { write(number) }
-            if let id {
-                write(id.milliseconds)
-                write(id.sequence)
-            }
-            return end
-        }
-        if text.count > 0 { unsafe writer.write(raw: text.buffer) }
-        return writer.bytes
-    }
-
-    /// Calls `body` with the key of the entry that has an id. Unlike ``name(_:id:text:)``, it does not allocate.
     @inline(__always)
-    fileprivate static func withKey<Result>(ofEntry id: EntryID, _ body: (ElementKey) -> Result)
-        -> Result
-    {
-        let words: (UInt64, UInt64, UInt64) = (
-            UInt64(entry.rawValue).bigEndian, id.milliseconds.bigEndian, id.sequence.bigEndian
-        )
-        return unsafe withUnsafeBytes(of: words) {
-            body(ElementKey(inOrder: unsafe ByteView($0)[7..<24]))
+    func name(
+        _ group: UInt64? = nil, _ consumer: UInt64? = nil, id: EntryID? = nil,
+        text: ByteView = .empty
+    ) -> ElementName {
+        var name: ElementName = ElementName()
+        name.append(UInt64(rawValue), width: 1)
+        name.append(ifPresent: group)
+        name.append(ifPresent: consumer)
+        if let id {
+            name.append(id.milliseconds)
+            name.append(id.sequence)
         }
+        name.append(text: text)
+        return name
     }
 }
 
@@ -91,16 +73,21 @@ struct Delivery {
     /// Whether the entry has no owner. Its ``time`` is then negative, and orders it among the released entries.
     var isReleased: Bool { consumer == Self.noConsumer }
 
+    /// The record of an entry that has no owner, and comes after all entries that were released earlier.
+    /// - Parameter number: A new number: see ``StreamHead/numbers``.
+    static func released(number: UInt64, count: Int64) -> Delivery {
+        Delivery(consumer: noConsumer, time: -(1 << 62) + Int64(number % (1 << 62)), count: count)
+    }
+
     /// The delivery time that clients see.
     var reportedTime: Int64 { isReleased ? 0 : time }
 
-    /// The encoded record, which is the value of its element.
-    var bytes: [UInt8] {
-        var writer = ByteWriter(capacity: 24)
-        writer.write(consumer)
-        writer.write(time)
-        writer.write(count)
-        return writer.bytes
+    /// Calls `body` with the encoded record, which is the value of its element.
+    func withValue(_ body: (ByteView) -> Void) {
+        let words: (UInt64, Int64, Int64) = (
+            consumer.littleEndian, time.littleEndian, count.littleEndian
+        )
+        unsafe withUnsafeBytes(of: words) { body(unsafe ByteView($0)) }
     }
 }
 
@@ -169,24 +156,16 @@ extension Element {
 // MARK: - Lookups
 
 extension Elements {
-    fileprivate func search(_ name: [UInt8]) -> (place: Int, found: Element?) {
-        unsafe name.withUnsafeBytes { unsafe search(type.key(of: ByteView($0))) }
-    }
-
-    func find(_ name: [UInt8]) -> Element? { search(name).found }
-
     /// Returns the index of the first element whose name is not less than `name`.
-    func place(of name: [UInt8]) -> Int { search(name).place }
+    func place(of name: ElementName) -> Int { search(name).place }
 
     /// Returns the indexes of the elements whose names are at least `first` and less than `end`.
-    func places(from first: [UInt8], to end: [UInt8]) -> Range<Int> {
+    func places(from first: ElementName, to end: ElementName) -> Range<Int> {
         let start = place(of: first)
         return start..<max(start, place(of: end))
     }
 
-    private func place(ofEntry id: EntryID) -> Int {
-        StreamElement.withKey(ofEntry: id) { search($0).place }
-    }
+    private func place(ofEntry id: EntryID) -> Int { place(of: StreamElement.entry.name(id: id)) }
 
     /// Returns the indexes of the entries in an inclusive range of ids.
     func entries(from first: EntryID = .zero, through last: EntryID = .greatest) -> Range<Int> {
@@ -200,9 +179,7 @@ extension Elements {
         id.next.map { entries(from: $0) } ?? count..<count
     }
 
-    func entry(_ id: EntryID) -> Element? {
-        StreamElement.withKey(ofEntry: id) { search($0).found }
-    }
+    func entry(_ id: EntryID) -> Element? { find(StreamElement.entry.name(id: id)) }
 
     var groups: Range<Int> {
         places(from: StreamElement.group.name(), to: StreamElement.consumer.name())
@@ -255,23 +232,10 @@ extension Elements {
 
 extension PackedTree {
     /// Sets the value of a stream element to a sequence of little-endian 64-bit numbers.
-    func put(_ name: [UInt8], _ numbers: UInt64...) {
-        unsafe withUnsafeTemporaryAllocation(of: UInt64.self, capacity: numbers.count) { value in
-            for index in numbers.indices { unsafe value[index] = numbers[index].littleEndian }
-            unsafe name.withUnsafeBytes { name in
-                unsafe _ = put(ByteView(name), ByteView(UnsafeRawBufferPointer(value)))
-            }
-        }
-    }
-
-    func put(_ name: [UInt8], _ value: [UInt8]) {
-        unsafe name.withUnsafeBytes { name in
-            unsafe value.withUnsafeBytes { unsafe _ = put(ByteView(name), ByteView($0)) }
-        }
-    }
-
-    func remove(_ name: [UInt8]) {
-        unsafe name.withUnsafeBytes { unsafe _ = remove(ByteView($0)) }
+    func put<let count: Int>(_ name: ElementName, numbers: InlineArray<count, UInt64>) {
+        var words: InlineArray<count, UInt64> = numbers
+        for index in words.indices { words[index] = words[index].littleEndian }
+        unsafe withUnsafeBytes(of: words) { put(name, value: unsafe ByteView($0)) }
     }
 
     /// Appends an entry to the stream, and updates the stream's head.
@@ -281,16 +245,10 @@ extension PackedTree {
         head.last = id
         head.added = head.added.oneMore
         setStream(head)
-        StreamElement.withKey(ofEntry: id) { key in
-            words.withView { value in
-                // The tree must stay sorted even if the last id in the head is wrong, so compare with the last element.
-                guard elements.element(at: count - 1).name < key.name else {
-                    put(key.name, value)
-                    return
-                }
-                key.withElement(.stream, value, for: self) { insert($0, at: count) }
-            }
-        }
+        let name: ElementName = StreamElement.entry.name(id: id)
+        // The tree must stay sorted even if the last id in the head is wrong, so compare with the last element.
+        let isLast: Bool = name.withView { elements.element(at: count - 1).name < $0 }
+        words.withView { isLast ? write(name, $0, at: count) : put(name, value: $0) }
     }
 
     /// The next number for a group, a consumer, a producer, a record or a released entry.
@@ -306,9 +264,10 @@ extension PackedTree {
     }
 
     func setGroup(_ name: ByteView, _ group: StreamGroup) {
+        let read: UInt64 = UInt64(bitPattern: group.read ?? -1)
         put(
-            StreamElement.group.name(text: name), group.number, group.last.milliseconds,
-            group.last.sequence, UInt64(bitPattern: group.read ?? -1))
+            StreamElement.group.name(text: name),
+            numbers: [group.number, group.last.milliseconds, group.last.sequence, read])
     }
 
     /// Removes a group with its consumers, pending entries and idle index.
@@ -334,7 +293,7 @@ extension PackedTree {
         if number == 0 {
             hasNewConsumer = true
             number = takeNumber()
-            put(StreamElement.name.name(group, number), name.bytes)
+            put(StreamElement.name.name(group, number), value: name)
         }
         setConsumer(
             name, of: group,
@@ -344,44 +303,17 @@ extension PackedTree {
 
     /// Sets the times of a consumer that exists.
     func setConsumer(_ name: ByteView, of group: UInt64, _ consumer: StreamConsumer) {
-        let key: [UInt8] = StreamElement.consumer.name(group, text: name)
+        let key: ElementName = StreamElement.consumer.name(group, text: name)
         let seen = UInt64(bitPattern: consumer.seen)
-        guard consumer.active != consumer.seen else { return put(key, consumer.number, seen) }
-        put(key, consumer.number, seen, UInt64(bitPattern: consumer.active ?? -1))
+        guard consumer.active != consumer.seen else {
+            return put(key, numbers: [consumer.number, seen])
+        }
+        put(key, numbers: [consumer.number, seen, UInt64(bitPattern: consumer.active ?? -1)])
     }
 
     /// Removes a consumer that has nothing pending.
     func removeConsumer(_ name: ByteView, _ number: UInt64, of group: UInt64) {
         remove(StreamElement.consumer.name(group, text: name))
         remove(StreamElement.name.name(group, number))
-    }
-
-    /// Records an entry as pending for a consumer, and removes it from its previous owner in the group.
-    func setDelivery(of id: EntryID, to group: UInt64, _ delivery: Delivery) {
-        let old = elements.delivery(of: id, to: group)
-        if old?.consumer != delivery.consumer {
-            if let old { remove(StreamElement.pending.name(group, old.consumer, id: id)) }
-            put(StreamElement.pending.name(group, delivery.consumer, id: id), [])
-        }
-        put(StreamElement.delivery.name(group, id: id), delivery.bytes)
-        updateIdleIndex(of: group, id, from: old?.time, to: delivery.time)
-    }
-
-    /// Makes an entry pending without an owner, after all entries that were released earlier.
-    func release(_ id: EntryID, in group: UInt64, count: Int64) {
-        let time: Int64 = -(1 << 62) + Int64(takeNumber() % (1 << 62))
-        setDelivery(
-            of: id, to: group, Delivery(consumer: Delivery.noConsumer, time: time, count: count))
-    }
-
-    /// Removes an entry from a group's pending entries.
-    /// - Returns: Whether the entry was pending.
-    func removeDelivery(of id: EntryID, to group: UInt64) -> Bool {
-        let (place, found) = elements.search(StreamElement.delivery.name(group, id: id))
-        guard let delivery = found?.delivery else { return false }
-        remove(at: place)
-        remove(StreamElement.pending.name(group, delivery.consumer, id: id))
-        updateIdleIndex(of: group, id, from: delivery.time, to: nil)
-        return true
     }
 }

@@ -31,6 +31,8 @@ final class StreamEncoder: CollectionEncoder {
     private var sections: [Section] = []
     private var nodes: StreamNodeCounter = StreamNodeCounter()
     private var node: RDBStreamNodeBuilder?
+    /// The names and values of the entry that is being written. The array is kept for its capacity.
+    private var fields: [ByteView] = []
 
     /// The number of the group that is being written.
     private var group: UInt64 = 0
@@ -168,18 +170,20 @@ final class StreamEncoder: CollectionEncoder {
     }
 
     private func writeEntry(_ entry: Element, to output: inout RDBOutput) {
-        var fields: [[UInt8]] = []
+        defer { fields.removeAll(keepingCapacity: true) }
         var offset: Int = 0
         while offset < entry.value.count {
             let run: Range<Int> = entry.value.run(at: offset)
-            fields.append(entry.value[run].bytes)
+            fields.append(entry.value[run])
             offset = run.upperBound
         }
+        assert(WorkProbe.note(bytes: entry.value.count))
+        let id: RDBStreamID = RDBStreamID(entry.entryID)
         if nodes.add(entry) {
             node?.write(to: &output)
-            node = RDBStreamNodeBuilder(RDBStreamID(entry.entryID), fields: fields)
+            node = unsafe RDBStreamNodeBuilder(id, count: fields.count) { unsafe fields[$0].buffer }
         } else {
-            node?.append(RDBStreamID(entry.entryID), fields: fields)
+            unsafe node?.append(id, count: fields.count) { unsafe fields[$0].buffer }
         }
     }
 

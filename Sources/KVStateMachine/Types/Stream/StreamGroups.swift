@@ -67,7 +67,8 @@ enum StreamGroupCommands: CommandFamily {
             return try keyspace.change(key, .stream) { tree throws(KVError) in
                 guard let group = tree.elements.group(name)?.number else { return .integer(0) }
                 var count: Int64 = 0
-                for id in ids { count += tree.removeDelivery(of: id, to: group) ? 1 : 0 }
+                var editor: PendingEntryEditor = PendingEntryEditor(tree, group: group)
+                for id in ids { count += editor.remove(id) ? 1 : 0 }
                 return .integer(count)
             }
         }
@@ -137,40 +138,59 @@ private struct GroupChange {
         case removeConsumer(ByteView)
     }
 
+    private enum Subcommand: String {
+        case create, setid, destroy, createconsumer, delconsumer
+
+        init(_ call: inout CommandCall) throws(KVError) {
+            self =
+                if call.take("CREATE") {
+                    .create
+                } else if call.take("SETID") {
+                    .setid
+                } else if call.take("DESTROY") {
+                    .destroy
+                } else if call.take("CREATECONSUMER") {
+                    .createconsumer
+                } else if call.take("DELCONSUMER") {
+                    .delconsumer
+                } else {
+                    throw KVError("ERR unknown subcommand '\(call.next().text)'. Try XGROUP HELP.")
+                }
+        }
+    }
+
     let key: ByteView
     let name: ByteView
     let action: Action
     private var read: Int64?
 
     init(_ call: inout CommandCall) throws(KVError) {
-        let word = call.next().text
-        let count = call.count
-        let subcommand = word.lowercased()
-        let isRight =
+        let subcommand: Subcommand = try Subcommand(&call)
+        let isRight: Bool =
             switch subcommand {
-            case "create", "setid": count >= 3
-            case "destroy": count == 2
-            case "createconsumer", "delconsumer": count == 3
-            case _: throw KVError("ERR unknown subcommand '\(word)'. Try XGROUP HELP.")
+            case .create, .setid: call.count >= 3
+            case .destroy: call.count == 2
+            case .createconsumer, .delconsumer: call.count == 3
             }
         guard isRight else {
-            throw KVError("ERR wrong number of arguments for 'xgroup|\(subcommand)' command")
+            throw KVError(
+                "ERR wrong number of arguments for 'xgroup|\(subcommand.rawValue)' command")
         }
         (key, name) = (try call.name(), try call.name())
         switch subcommand {
-        case "destroy": action = .remove
-        case "createconsumer": action = .addConsumer(try call.name())
-        case "delconsumer": action = .removeConsumer(try call.name())
-        case _:
-            let isStart = subcommand == "setid" && call.take("-")
+        case .destroy: action = .remove
+        case .createconsumer: action = .addConsumer(try call.name())
+        case .delconsumer: action = .removeConsumer(try call.name())
+        case .create, .setid:
+            let isStart = subcommand == .setid && call.take("-")
             let isEnd: Bool =
-                subcommand == "setid" && !isStart && call.semantics.has(.boundaryFixes)
+                subcommand == .setid && !isStart && call.semantics.has(.boundaryFixes)
                 && call.take("+")
             let id: EntryID? =
                 isStart ? .zero : isEnd ? .greatest : call.take("$") ? nil : try call.entryID()
             var makesStream = false
             while !call.isEmpty {
-                if subcommand == "create", call.take("MKSTREAM") {
+                if subcommand == .create, call.take("MKSTREAM") {
                     makesStream = true
                 } else if call.take("ENTRIESREAD"), !call.isEmpty {
                     let number = try call.integer()
@@ -183,7 +203,7 @@ private struct GroupChange {
                 }
             }
             action =
-                subcommand == "create"
+                subcommand == .create
                 ? .create(after: id, makesStream: makesStream) : .move(to: id)
         }
     }
@@ -210,7 +230,8 @@ private struct GroupChange {
     func carryOut(
         on tree: PackedTree, at now: Int64, _ semantics: Semantics
     ) throws(KVError) -> KVReply {
-        let elements = tree.elements
+        // A stored view would retain the root, so that the change would copy its path.
+        var elements: Elements { tree.elements }
         // A group cannot have read more entries than were ever added.
         let read =
             semantics.lacks(.streamCounterFixes)

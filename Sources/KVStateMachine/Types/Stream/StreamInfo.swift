@@ -13,33 +13,35 @@ struct StreamQuestion {
     private let subject: Subject
 
     init(_ call: inout CommandCall) throws(KVError) {
-        let word = call.next().text
-        let subcommand = word.lowercased()
-        let isRight =
-            switch subcommand {
-            case "stream": [1, 2, 4].contains(call.count)
-            case "groups": call.count == 1
-            case "consumers": call.count == 2
-            case _: throw KVError("ERR unknown subcommand '\(word)'. Try XINFO HELP.")
+        func takeKey(_ subcommand: StaticString, isRight: (_ count: Int) -> Bool) throws(KVError)
+            -> ByteView
+        {
+            guard isRight(call.count) else {
+                throw KVError("ERR wrong number of arguments for 'xinfo|\(subcommand)' command")
             }
-        guard isRight else {
-            throw KVError("ERR wrong number of arguments for 'xinfo|\(subcommand)' command")
+            return call.next()
         }
-        key = call.next()
-        switch subcommand {
-        case "groups": subject = .groups
-        case "consumers": subject = .consumers(of: call.next())
-        case _ where call.isEmpty: subject = .stream(full: nil)
-        case _:
-            guard call.take("FULL") else { throw .syntax }
-            var count = 10
-            if !call.isEmpty {
-                guard call.take("COUNT") else { throw .syntax }
-                let number = try call.integer()
-                if number >= 0 { count = Int(number) }
-            }
-            subject = .stream(full: count == 0 ? .max : count)
+        if call.take("GROUPS") {
+            key = try takeKey("groups") { $0 == 1 }
+            subject = .groups
+        } else if call.take("CONSUMERS") {
+            key = try takeKey("consumers") { $0 == 2 }
+            subject = .consumers(of: call.next())
+        } else if call.take("STREAM") {
+            key = try takeKey("stream") { $0 == 1 || $0 == 2 || $0 == 4 }
+            subject = .stream(full: call.isEmpty ? nil : try Self.fullCount(&call))
+        } else {
+            throw KVError("ERR unknown subcommand '\(call.next().text)'. Try XINFO HELP.")
         }
+    }
+
+    /// Parses `FULL [COUNT count]`, and returns the maximum length of each list.
+    private static func fullCount(_ call: inout CommandCall) throws(KVError) -> Int {
+        guard call.take("FULL") else { throw .syntax }
+        guard !call.isEmpty else { return 10 }
+        guard call.take("COUNT") else { throw .syntax }
+        let number: Int64 = try call.integer()
+        return number < 0 ? 10 : number == 0 ? .max : Int(number)
     }
 
     func answer(
@@ -64,12 +66,12 @@ struct StreamQuestion {
                 let group = element.group
                 return .grouped(
                     [
-                        .word("name"), .bytes(element.name(after: 1).bytes),
-                        .word("consumers"), .count(elements.consumers(of: group.number)),
-                        .word("pending"), .count(elements.deliveries(of: group.number)),
-                        .word("last-delivered-id"), .bytes(group.last.text),
-                        .word("entries-read"), .number(group.read),
-                        .word("lag"), .number(progress.lag(of: group)),
+                        Label.name, .bytes(element.name(after: 1).bytes),
+                        Label.consumers, .count(elements.consumers(of: group.number)),
+                        Label.pending, .count(elements.deliveries(of: group.number)),
+                        Label.lastDeliveredID, .bytes(group.last.text),
+                        Label.entriesRead, .number(group.read),
+                        Label.lag, .number(progress.lag(of: group)),
                     ], .map)
             }
         case .consumers(let name):
@@ -80,13 +82,13 @@ struct StreamQuestion {
                 element in
                 let consumer = element.consumer
                 var fields: [KVReply] = [
-                    .word("name"), .bytes(element.name(after: 9).bytes),
-                    .word("pending"), .count(elements.pending(of: consumer.number, in: group)),
-                    .word("idle"), .integer(max(0, now - consumer.seen)),
+                    Label.name, .bytes(element.name(after: 9).bytes),
+                    Label.pending, .count(elements.pending(of: consumer.number, in: group)),
+                    Label.idle, .integer(max(0, now - consumer.seen)),
                 ]
                 if semantics.has(.redis8Replies) {
                     fields += [
-                        .word("inactive"), .integer(consumer.active.map { max(0, now - $0) } ?? -1),
+                        Label.inactive, .integer(consumer.active.map { max(0, now - $0) } ?? -1),
                     ]
                 }
                 return .grouped(fields, .map)
@@ -100,25 +102,25 @@ struct StreamQuestion {
         // Approximate the radix tree of Redis, whose nodes hold up to 100 entries each.
         let pieces = Int64((count + 99) / 100)
         return [
-            .word("length"), .integer(Int64(count)),
-            .word("radix-tree-keys"), .integer(pieces),
-            .word("radix-tree-nodes"), .integer(pieces + 1),
-            .word("last-generated-id"), .bytes(head.last.text),
-            .word("max-deleted-entry-id"), .bytes(head.lastDeleted.text),
-            .word("entries-added"), .integer(head.added),
-            .word("recorded-first-entry-id"), .bytes(progress.first.text),
+            Label.length, .integer(Int64(count)),
+            Label.radixTreeKeys, .integer(pieces),
+            Label.radixTreeNodes, .integer(pieces + 1),
+            Label.lastGeneratedID, .bytes(head.last.text),
+            Label.maxDeletedEntryID, .bytes(head.lastDeleted.text),
+            Label.entriesAdded, .integer(head.added),
+            Label.recordedFirstEntryID, .bytes(progress.first.text),
         ]
     }
 
     private static func idempotency(of elements: Elements, at now: Int64) -> [KVReply] {
         let (settings, tracked) = (elements.idempotency, elements.trackedCounts(at: now))
         return [
-            .word("idmp-duration"), .integer(settings.duration),
-            .word("idmp-maxsize"), .integer(settings.maximumSize),
-            .word("pids-tracked"), .integer(Int64(tracked.producers)),
-            .word("iids-tracked"), .integer(Int64(tracked.records)),
-            .word("iids-added"), .integer(settings.added),
-            .word("iids-duplicates"), .integer(settings.duplicates),
+            Label.idmpDuration, .integer(settings.duration),
+            Label.idmpMaxsize, .integer(settings.maximumSize),
+            Label.pidsTracked, .integer(Int64(tracked.producers)),
+            Label.iidsTracked, .integer(Int64(tracked.records)),
+            Label.iidsAdded, .integer(settings.added),
+            Label.iidsDuplicates, .integer(settings.duplicates),
         ]
     }
 
@@ -129,9 +131,9 @@ struct StreamQuestion {
             entries.isEmpty ? .null : KVReply(elements.element(at: place).entry)
         }
         return [
-            .word("groups"), .count(elements.groups),
-            .word("first-entry"), entry(entries.lowerBound),
-            .word("last-entry"), entry(entries.upperBound - 1),
+            Label.groups, .count(elements.groups),
+            Label.firstEntry, entry(entries.lowerBound),
+            Label.lastEntry, entry(entries.upperBound - 1),
         ]
     }
 }
@@ -162,11 +164,11 @@ private struct StreamReport {
         guard semantics.lacks(.boundedWork) else {
             let report = Self.map(
                 outline + [.word("entries")], .answer(.elements(entries)),
-                .answer(.reply(.word("groups"))), list(elements.groups, group))
+                .answer(.reply(Label.groups)), list(elements.groups, group))
             let builder = ReplyBuilder(report, semantics, isLimited: true)
             return .inParts(in: keyspace) { builder.proceed(&$1).map(KVAnswer.reply) }
         }
-        let head = outline + [.word("entries"), KVReply(.elements(entries)), .word("groups")]
+        let head = outline + [.word("entries"), KVReply(.elements(entries)), Label.groups]
         return .list(elements, elements.groups, stepsEach: most + 10, in: keyspace, semantics) {
             .grouped(head + [.array($0)], .map)
         } _: {
@@ -195,23 +197,23 @@ private struct StreamReport {
             left -= shown.count
             return Self.map(
                 [
-                    .word("name"), .bytes(element.name(after: 9).bytes),
+                    Label.name, .bytes(element.name(after: 9).bytes),
                     .word("seen-time"), clientTime(element.consumer.seen),
                 ] + newerField("active-time", clientTime(element.consumer.active ?? -1)) + [
-                    .word("pel-count"), .count(pending), .word("pending"),
+                    .word("pel-count"), .count(pending), Label.pending,
                 ], list(shown) { delivery($0, of: group.number, withOwner: false) })
         }
         let released: Range<Int> = elements.pending(of: Delivery.noConsumer, in: group.number)
         return Self.map(
             [
-                .word("name"), .bytes(element.name(after: 1).bytes),
-                .word("last-delivered-id"), .bytes(group.last.text),
-                .word("entries-read"), .number(group.read),
-                .word("lag"), .number(progress.lag(of: group)),
+                Label.name, .bytes(element.name(after: 1).bytes),
+                Label.lastDeliveredID, .bytes(group.last.text),
+                Label.entriesRead, .number(group.read),
+                Label.lag, .number(progress.lag(of: group)),
                 .word("pel-count"), .count(deliveries),
-            ] + newerField("nacked-count", .count(released)) + [.word("pending")],
+            ] + newerField("nacked-count", .count(released)) + [Label.pending],
             list(deliveries.prefix(most)) { delivery($0, of: group.number, withOwner: true) },
-            .answer(.reply(.word("consumers"))), consumers)
+            .answer(.reply(Label.consumers)), consumers)
     }
 
     /// A field that machine versions before 11 leave out.
@@ -245,9 +247,37 @@ private struct StreamReport {
     }
 }
 
+/// The names in the replies. Allocating them for each reply would cost more than its lookups.
+private enum Label {
+    static let name: KVReply = .word("name")
+    static let consumers: KVReply = .word("consumers")
+    static let pending: KVReply = .word("pending")
+    static let lastDeliveredID: KVReply = .word("last-delivered-id")
+    static let entriesRead: KVReply = .word("entries-read")
+    static let lag: KVReply = .word("lag")
+    static let idle: KVReply = .word("idle")
+    static let inactive: KVReply = .word("inactive")
+    static let length: KVReply = .word("length")
+    static let radixTreeKeys: KVReply = .word("radix-tree-keys")
+    static let radixTreeNodes: KVReply = .word("radix-tree-nodes")
+    static let lastGeneratedID: KVReply = .word("last-generated-id")
+    static let maxDeletedEntryID: KVReply = .word("max-deleted-entry-id")
+    static let entriesAdded: KVReply = .word("entries-added")
+    static let recordedFirstEntryID: KVReply = .word("recorded-first-entry-id")
+    static let idmpDuration: KVReply = .word("idmp-duration")
+    static let idmpMaxsize: KVReply = .word("idmp-maxsize")
+    static let pidsTracked: KVReply = .word("pids-tracked")
+    static let iidsTracked: KVReply = .word("iids-tracked")
+    static let iidsAdded: KVReply = .word("iids-added")
+    static let iidsDuplicates: KVReply = .word("iids-duplicates")
+    static let groups: KVReply = .word("groups")
+    static let firstEntry: KVReply = .word("first-entry")
+    static let lastEntry: KVReply = .word("last-entry")
+}
+
 extension KVReply {
     fileprivate static func word(_ text: StaticString) -> KVReply {
-        .bytes(Array(text.description.utf8))
+        .bytes(text.withUTF8Buffer { unsafe Array($0) })
     }
 
     fileprivate static func number(_ number: Int64?) -> KVReply {

@@ -92,13 +92,22 @@ private struct ReleasedEntries: LongWork {
 
     mutating func proceed(_ steps: inout Int, on keyspace: inout Keyspace) -> KVReply? {
         keyspace.changeAgain(key, .stream) { tree in
+            var head: StreamHead = tree.elements.stream
+            var editor: PendingEntryEditor = PendingEntryEditor(tree, group: group)
+            let earlier: Int64 = released
             while steps > 0, let id = ids.popFirst() {
                 steps -= 1
-                let old: Delivery? = tree.elements.delivery(of: id, to: group)
-                guard old != nil || isForced && tree.elements.entry(id) != nil else { continue }
-                tree.release(id, in: group, count: change.applied(to: old?.count ?? 0))
-                released += 1
+                editor.change(id) { old in
+                    guard old != nil || isForced && tree.elements.entry(id) != nil else {
+                        return nil
+                    }
+                    head.numbers += 1
+                    released += 1
+                    return .released(
+                        number: head.numbers, count: change.applied(to: old?.count ?? 0))
+                }
             }
+            if released > earlier { tree.setStream(head) }
         }
         return ids.isEmpty ? .integer(released) : nil
     }

@@ -26,7 +26,9 @@ final class StreamRestorer {
     func add(_ part: RDBStreamElement) throws(KVError) {
         switch part {
         case .entry(let id, let fields):
-            tree.put(StreamElement.entry.name(id: EntryID(id)), try self.value(of: fields))
+            try value(of: fields).withView {
+                tree.put(StreamElement.entry.name(id: EntryID(id)), value: $0)
+            }
         case .state(let length, let last, let lastDeleted, let added):
             tree.setStream(
                 StreamHead(
@@ -42,7 +44,9 @@ final class StreamRestorer {
             let delivery: Delivery = Delivery(
                 consumer: Delivery.noConsumer, time: Self.clamped(time),
                 count: Int64(clamping: count))
-            unowned.put(StreamElement.delivery.name(group, id: EntryID(id)), delivery.bytes)
+            delivery.withValue {
+                unowned.put(StreamElement.delivery.name(group, id: EntryID(id)), value: $0)
+            }
         case .consumer(let name, let seen, let active):
             try addConsumer(try Self.checked(name), seen: seen, active: active)
         case .owned(let id):
@@ -50,7 +54,9 @@ final class StreamRestorer {
             delivery.consumer = consumer
             tree.setDelivery(of: EntryID(id), to: group, delivery)
         case .released(let id):
-            tree.release(EntryID(id), in: group, count: try takeUnowned(EntryID(id)).count)
+            let count: Int64 = try takeUnowned(EntryID(id)).count
+            tree.setDelivery(
+                of: EntryID(id), to: group, .released(number: tree.takeNumber(), count: count))
         case .idempotency(let seconds, let size):
             let settings: IdempotencySettings = IdempotencySettings(
                 duration: Int64(clamping: seconds), maximumSize: Int64(clamping: size))

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
-
 /// The kinds of stream elements that exist from machine version 11 on.
 ///
 /// Their names start with the byte of ``StreamElement/stream``, followed by one of these bytes. So they come right after the
@@ -26,13 +24,20 @@ enum StreamSubelement: UInt8 {
     static let prefixBytes: Int = 2
 
     /// The name of such an element. Numbers are big-endian, so that names sort by them.
-    func name(_ numbers: UInt64..., text: ByteView = .empty) -> [UInt8] {
-        var writer = ByteWriter(capacity: Self.prefixBytes + 8 * numbers.count + text.count)
-        writer.write(StreamElement.stream.rawValue)
-        writer.write(rawValue)
-        for number in numbers { writer.write(number.bigEndian) }
-        unsafe writer.write(raw: text.buffer)
-        return writer.bytes
+    @inline(__always)
+    func name(
+        _ first: UInt64? = nil, _ second: UInt64? = nil, _ third: UInt64? = nil,
+        _ fourth: UInt64? = nil, text: ByteView = .empty
+    ) -> ElementName {
+        var name: ElementName = ElementName()
+        name.append(UInt64(StreamElement.stream.rawValue), width: 1)
+        name.append(UInt64(rawValue), width: 1)
+        name.append(ifPresent: first)
+        name.append(ifPresent: second)
+        name.append(ifPresent: third)
+        name.append(ifPresent: fourth)
+        name.append(text: text)
+        return name
     }
 
     /// Whether an element of this kind has the right lengths.

@@ -24,6 +24,8 @@ struct StreamSurvey {
 
     private let now: Int64
     private var parts: [Part: ElementRun] = [:]
+    /// The part that was extended last. It is newer than its entry in `parts`, and saves hashing for each element.
+    private var latest: (part: Part, run: ElementRun)?
     private var hasActiveTimes: Bool = false
     private var hasLiveRecords: Bool = false
     private var hasReleasedEntries: Bool = false
@@ -32,7 +34,10 @@ struct StreamSurvey {
         self.now = now
     }
 
-    subscript(part: Part) -> ElementRun { parts[part] ?? ElementRun() }
+    subscript(part: Part) -> ElementRun {
+        if let latest, latest.part == part { return latest.run }
+        return parts[part] ?? ElementRun()
+    }
 
     /// The oldest encoding that holds all of the stream, or as much of it as Valkey can.
     func type(in dialect: RDBDialect) -> RDBType {
@@ -87,7 +92,10 @@ struct StreamSurvey {
     }
 
     private mutating func extend(_ part: Part) {
-        parts[part, default: ElementRun()].append(at: position)
+        var run: ElementRun = self[part]
+        run.append(at: position)
+        if let latest, latest.part != part { parts[latest.part] = latest.run }
+        latest = (part, run)
     }
 }
 

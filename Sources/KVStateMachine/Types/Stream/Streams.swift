@@ -355,9 +355,10 @@ extension PackedTree {
     /// - Returns: The number of entries that existed and were deleted.
     func delete(_ ids: [EntryID]) -> Int {
         var (head, deleted) = (elements.stream, 0)
-        for id in ids where elements.entry(id) != nil {
-            let place = elements.entries(from: id).lowerBound
-            remove(place..<place + 1)
+        for id in ids {
+            let (place, found): (Int, Element?) = elements.search(StreamElement.entry.name(id: id))
+            guard found != nil else { continue }
+            remove(at: place)
             head.lastDeleted = max(head.lastDeleted, id)
             deleted += 1
         }
