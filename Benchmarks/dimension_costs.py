@@ -10,7 +10,7 @@ fails if an operation gives an error or finds nothing.
 # topic = "benchmarks"
 # tier = "release"
 # needs = ["binaries"]
-# seconds = 180
+# seconds = 220
 # timed = true
 
 import argparse
@@ -87,9 +87,6 @@ def measure(dimension: Dimension, turns: int) -> Iterator[Row]:
             dimension.build(site)
         for operation in COMMON + dimension.operations:
             row = compare(dimension, operation, [usual, large], turns)
-            if row.is_missed:
-                # Among hundreds of operations, noise alone would put a few above the limit.
-                row = compare(dimension, operation, [usual, large], 2 * turns + 1)
             say(str(row))
             yield row
 
@@ -131,7 +128,7 @@ def options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "dimensions", nargs="*", choices=[[], *names], metavar="DIMENSION", help=", ".join(names)
     )
-    parser.add_argument("--turns", type=int, default=5, help="for each operation and size")
+    parser.add_argument("--turns", type=int, default=7, help="for each operation and size")
     parser.add_argument("--json", type=Path, metavar="FILE", help="also write the rows to FILE")
     parser.add_argument("--update-docs", action="store_true", help=f"rewrite {PAGE.name}")
 

@@ -272,7 +272,7 @@ extension LuaMachine {
         }
     }
 
-    fileprivate mutating func pushRegistrar(of program: Program, aliased: Program?) throws(Fault) {
+    mutating func pushRegistrar(of program: Program, aliased: Program?) throws(Fault) {
         try push(
             load(
                 hasRedis8Libraries ? LuaLibrary.redis8Registrar : LuaLibrary.registrar,

@@ -181,7 +181,7 @@ public struct LuaMachine: ~Copyable {
         return table
     }
 
-    private mutating func list(
+    mutating func list(
         count: Int, _ next: () -> UnsafeRawBufferPointer,
         _ long: (UnsafeRawBufferPointer) -> [UInt8]
     ) throws(Fault) -> Value {

@@ -6,68 +6,36 @@ internal import Raft
 ///
 /// It is immutable and is replaced as a whole, so a holder can detect a change by identity.
 package final class UserTable: Sendable {
-    /// The users, sorted by name. `default` is absent until it has been changed.
-    private let users: [User]
-    /// The sum of the digests of all users; 0 if there is none.
-    let digest: UInt64
-    /// The encoded size of all users.
-    private let byteCount: Int
+    /// `default` is absent until it has been changed.
+    private let users: SortedUsers
 
-    package static let empty = UserTable([])
+    package static let empty = UserTable(SortedUsers([]))
 
     /// The limits on the encoded size of all users, and of one user. Every change processes the whole user again.
     fileprivate static let mostBytes = 1 << 20
     static let mostBytesOfUser = 16 << 10
 
-    /// - Parameter sums: The digest and the size of the users, if they are known.
-    private init(_ users: [User], sums: (digest: UInt64, byteCount: Int)? = nil) {
-        self.users = users
-        (digest, byteCount) =
-            sums ?? users.reduce((0, 0)) { ($0.0 &+ $1.digest, $0.1 + $1.byteCount) }
-    }
+    private init(_ users: SortedUsers) { self.users = users }
 
     var isEmpty: Bool { users.isEmpty }
+    /// The contribution to the state hash; 0 if there is no user.
+    var digest: UInt64 { users.digest }
 
     /// Every user there is.
     package var all: [User] {
-        guard index(of: User.defaultName) == nil else { return users }
-        let position: Int = position(of: User.defaultName)
-        return users[..<position] + [User.initialDefault] + users[position...]
+        var all: SortedUsers = users
+        all[User.defaultName] = defaultUser
+        return all.all
     }
 
     package func user(named name: [UInt8]) -> User? {
-        index(of: name).map { users[$0] } ?? (name == User.defaultName ? .initialDefault : nil)
-    }
-
-    private func position(of name: [UInt8]) -> Int {
-        users.partitionPoint {
-            assert(WorkProbe.note(visits: 1))
-            return $0.name.lexicographicallyPrecedes(name)
-        }
-    }
-
-    private func index(of name: [UInt8]) -> Int? {
-        let position: Int = position(of: name)
-        return position < users.count && users[position].name == name ? position : nil
+        users[name] ?? (name == User.defaultName ? .initialDefault : nil)
     }
 
     /// The users of an older table that have been changed or removed since.
     package func replacedUsers(of old: UserTable) -> [User] {
-        var replaced: [User] = defaultUser === old.defaultUser ? [] : [old.defaultUser]
-        var next: Int = 0
-        for user in old.users {
-            if next < users.count, users[next] === user {
-                next += 1
-                continue
-            }
-            next = position(of: user.name)
-            if next < users.count, users[next] === user {
-                next += 1
-            } else if user.name != User.defaultName {
-                replaced.append(user)
-            }
-        }
-        return replaced
+        (defaultUser === old.defaultUser ? [] : [old.defaultUser])
+            + old.users.replaced(in: users).filter { $0.name != User.defaultName }
     }
 
     /// True if this table differs from an older one at most by additional users.
@@ -95,38 +63,25 @@ package final class UserTable: Sendable {
         guard changed.byteCount <= Self.mostBytesOfUser else {
             throw .tooManyRules
         }
-        let table: UserTable = replacing(name, by: changed)
-        guard table.byteCount <= Self.mostBytes else { throw .tooManyRulesInTotal }
-        return try table.checked()
+        var all: SortedUsers = users
+        all[name] = changed
+        guard all.byteCount <= Self.mostBytes else { throw .tooManyRulesInTotal }
+        return try UserTable(all).checked()
     }
 
     /// Returns the table without these users, and the number of them that existed.
     func removing(_ names: [[UInt8]]) throws(KVError) -> (UserTable, count: Int) {
-        var left: [User] = users
-        var sums: (digest: UInt64, byteCount: Int) = (digest, byteCount)
-        for index in Set(names.compactMap(index(of:))).sorted(by: >) {
-            let user: User = left.remove(at: index)
-            sums = (sums.digest &- user.digest, sums.byteCount - user.byteCount)
+        var (left, count): (SortedUsers, Int) = (users, 0)
+        for name in names where left[name] != nil {
+            left[name] = nil
+            count += 1
         }
-        return (try UserTable(left, sums: sums).checked(), users.count - left.count)
-    }
-
-    private func replacing(_ name: [UInt8], by user: User) -> UserTable {
-        var all: [User] = users
-        let old: User? = index(of: name).map { all.remove(at: $0) }
-        all.insert(user, at: position(of: name))
-        return UserTable(
-            all,
-            sums: (
-                digest &- (old?.digest ?? 0) &+ user.digest,
-                byteCount - (old?.byteCount ?? 0) + user.byteCount
-            ))
+        return (try UserTable(left).checked(), count)
     }
 
     /// Throws unless some user can still change users, so that an operator can always correct a mistake.
     private func checked() throws(KVError) -> UserTable {
-        guard defaultUser.rules.mayChangeUsers || users.contains(where: \.rules.mayChangeUsers)
-        else {
+        guard users.administratorCount > 0 || defaultUser.rules.mayChangeUsers else {
             throw .lastAdministrator
         }
         return self
@@ -138,8 +93,9 @@ extension UserTable {
     ///
     /// A user is its name, its `origin` in 8 bytes, the number of its rules in 4, and the rules.
     func write(to writer: inout ByteWriter) {
-        writer.write(UInt32(users.count))
-        for user in users { user.write(to: &writer) }
+        let stored: [User] = users.all
+        writer.write(UInt32(stored.count))
+        for user in stored { user.write(to: &writer) }
     }
 
     /// Reads at least one user.
@@ -167,7 +123,7 @@ extension UserTable {
         guard !users.isEmpty, areInOrder else {
             throw DecodingFailure("users in the order of their names", at: start)
         }
-        self.init(users)
+        self.init(SortedUsers(users))
     }
 }
 

@@ -7,23 +7,38 @@ package struct ChangedGroup {
     package let name: [UInt8]?
 }
 
+/// The consumer groups that the commands of one log entry have used.
+package struct ChangedGroups {
+    /// nil if they are too many, so that any group may have changed.
+    package private(set) var all: [ChangedGroup]? = []
+    private var byteCount: Int = 0
+
+    /// The limit on the size of the keys and names, with `overhead` for each group.
+    private static var maximumBytes: Int { 1 << 20 }
+    private static var overhead: Int { 64 }
+
+    package init() {}
+
+    mutating func add(_ name: ByteView?, of key: ByteView, in database: UInt8) {
+        byteCount += key.count + (name?.count ?? 0) + Self.overhead
+        guard byteCount <= Self.maximumBytes else { return all = nil }
+        all?.append(ChangedGroup(stream: DatabaseKey(key.bytes, in: database), name: name?.bytes))
+    }
+}
+
 extension Change.Cause {
     /// True if the command changes one consumer group, and no entries. It reports a ``ChangedGroup``.
-    var concernsOneGroup: Bool {
-        // XREADGROUP, XGROUP, XACK, XCLAIM, XAUTOCLAIM and XNACK
-        switch command?.spec.number ?? 0 {
-        case 408...410, 413, 414, 492: true
-        case _: false
-        }
-    }
+    var concernsOneGroup: Bool { command.map { Self.groupCommands.contains($0.place) } ?? false }
+
+    private static let groupCommands: [UInt16] = [
+        "xreadgroup", "xgroup", "xack", "xnack", "xclaim", "xautoclaim",
+    ].compactMap { (name: String) in CommandID(named: Array(name.utf8))?.place }
 }
 
 extension Keyspace {
     /// Every command that ``Change/Cause/concernsOneGroup`` has to call this.
     @inline(__always)
     func willChange(group name: ByteView, of key: ByteView) {
-        guard news.recordsGroups else { return }
-        news.changedGroups.append(
-            ChangedGroup(stream: DatabaseKey(key.bytes, in: number), name: name.bytes))
+        if news.recordsGroups { news.changedGroups.add(name, of: key, in: number) }
     }
 }

@@ -67,7 +67,7 @@ package final class News {
     @safe @exclusivity(unchecked) var streamsWithNewConsumer: Set<[UInt8]> = []
     /// True while a consumer takes the ``changedGroups`` after every entry.
     @safe @exclusivity(unchecked) package var recordsGroups: Bool = false
-    package var changedGroups: [ChangedGroup] = []
+    package var changedGroups: ChangedGroups = ChangedGroups()
     /// Tells whether a client listens to keyspace notifications.
     package var hasEventListeners: () -> Bool = { false }
     /// The cached result of `hasEventListeners` for the current entry; nil until a command needs it.
@@ -200,8 +200,7 @@ package final class News {
     func note(_ event: KeyResult.Event, of key: ByteView, in database: UInt8) {
         guard unsafe isWatched else { return }
         if recordsGroups, event.cause.concernsOneGroup {
-            changedGroups.append(
-                ChangedGroup(stream: DatabaseKey(key.bytes, in: database), name: nil))
+            changedGroups.add(nil, of: key, in: database)
         }
         guard event.kind != .unchanged else {
             return noteUnchanged(key, event.deadline ?? .max, in: database, by: event.cause)

@@ -77,7 +77,7 @@ struct FunctionLibraries {
     var functionCount: Int { functions.count }
 
     func function(named name: String) -> (LuaLibrary.Function, of: LuaLibrary)? {
-        functions[name.lowercased()]
+        functions[name] ?? functions[name.lowercased()]
     }
 
     func library(named name: String) -> Library? {

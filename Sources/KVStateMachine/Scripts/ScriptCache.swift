@@ -6,8 +6,8 @@ internal import SwiftRaftNumerics
 
 /// The scripts that clients have sent, for `EVALSHA`. The cache is replicated state.
 ///
-/// It has the most recently used scripts in compiled form, and evicts the least recently used one when it is full. The
-/// texts from `SCRIPT LOAD` are also in ``kept``, so such a script is compiled again after an eviction.
+/// It has the most recently used scripts from `EVAL` in compiled form, and evicts the least recently used one when it is
+/// full. The scripts from `SCRIPT LOAD` are in ``kept``, where a call changes no state.
 struct ScriptCache: Sendable {
     private struct Script: Sendable {
         let compiled: LuaScript
@@ -48,6 +48,8 @@ struct ScriptCache: Sendable {
     private var compiledDigest: UInt64 = 0
     private var compiledTextsDigest: UInt64 = 0
     private(set) var kept: KeptScripts = KeptScripts()
+    /// The ``kept`` scripts that this member has compiled, by name. It is not part of the state, and only looked up.
+    private var keptPrograms: [String: LuaScript] = [:]
     /// False until a script is added under ``StoreFeature/keptScripts``. Earlier versions did not record which command
     /// had sent a script, so all of their scripts count as kept.
     private var tracksOrigins: Bool = false
@@ -83,9 +85,10 @@ struct ScriptCache: Sendable {
         tracksOrigins ? kept.text(named: name) != nil : contains(name)
     }
 
-    /// True if the text is kept, or if there is room for it.
-    func canKeep(_ text: [UInt8]) -> Bool {
-        kept.hasRoom(for: text) || kept.text(named: SHA1.hex(text)) != nil
+    /// Keeps a script with its program, unless another text is kept under its name.
+    mutating func keep(_ script: LuaScript, text: [UInt8]) {
+        keep(text, named: script.digest)
+        if kept.text(named: script.digest) == text { keptPrograms[script.digest] = script }
     }
 
     mutating func keep(_ text: [UInt8], named name: String) {
@@ -109,9 +112,9 @@ struct ScriptCache: Sendable {
         }
     }
 
-    /// Returns the script with this SHA-1, if it is compiled, and marks it as the most recently used.
+    /// Returns the script with this SHA-1, if this member has compiled it. One from `EVAL` becomes the most recently used.
     mutating func use(named name: String) -> LuaScript? {
-        guard let index = scriptOfName.index(forKey: name) else { return nil }
+        guard let index = scriptOfName.index(forKey: name) else { return keptPrograms[name] }
         uses += 1
         return scriptOfName.values[index]  // unordered: one lookup
             .use(as: uses, updating: &compiledDigest)

@@ -2,6 +2,7 @@
 
 internal import Raft
 internal import SwiftRaftLua
+internal import SwiftRaftNumerics
 
 /// Owns the scripts and the functions of a store, and the Lua machine that runs them.
 struct ScriptEngine {
@@ -51,27 +52,27 @@ struct ScriptEngine {
         return machine
     }
 
-    /// The script with this text, from the cache or newly compiled. Compiling takes about 0.1 µs for a byte.
+    /// The script with this text, from the cache or newly compiled.
     mutating func script(withText text: [UInt8]) throws(KVError) -> LuaScript {
         if let script = scripts.use(withText: text) { return script }
-        lookups.handledBytes += text.count * 100
-        let revision: LuaRevision = revision
-        let microseconds: Int = text.count / 10
-        if revision != .original { try charge(microseconds: microseconds) }
-        let script: LuaScript = try compile(prepaid: microseconds) { meter throws(KVError) in
-            try ScriptCache.compile(text, in: revision, meter: &meter)
-        }
+        let script: LuaScript = try compile(text)
         if semantics.has(.keptScripts) { scripts.trackOrigins() }
         scripts.add(script, text: text)
         return script
     }
 
-    /// Finds a script whose SHA-1 is not in lowercase, or that has to be compiled again.
+    /// Finds a script whose SHA-1 is not in lowercase, or that this member has not compiled since it restored a snapshot.
+    ///
+    /// Compiling is not charged, because other members may still have the program.
     mutating func script(named name: String) throws(KVError) -> LuaScript? {
         let name: String = name.lowercased()
         if let script = scripts.use(named: name) { return script }
         guard let text = scripts.kept.text(named: name) else { return nil }
-        return try script(withText: text)
+        lookups.handledBytes += text.count * 100
+        var meter: CompileMeter = CompileMeter()
+        let script: LuaScript = try ScriptCache.compile(text, in: revision, meter: &meter)
+        scripts.keep(script, text: text)
+        return script
     }
 
     /// `SCRIPT LOAD`
@@ -79,11 +80,28 @@ struct ScriptEngine {
     /// - Returns: The script's SHA-1.
     mutating func load(_ text: [UInt8], isCopy: Bool) throws(KVError) -> String {
         guard semantics.has(.keptScripts) else { return try script(withText: text).digest }
-        let canKeep: Bool = scripts.canKeep(text)
-        guard canKeep || isCopy else { throw .keptScriptsFull }
-        let name: String = try script(withText: text).digest
-        if canKeep { scripts.keep(text, named: name) }
+        lookups.handledBytes += text.count * 4
+        let name: String = SHA1.hex(text)
+        // SHA-1 collisions can be constructed. The first text keeps its name.
+        if scripts.kept.text(named: name) != nil { return name }
+        guard scripts.kept.hasRoom(for: text) else {
+            guard isCopy else { throw .keptScriptsFull }
+            return try script(withText: text).digest
+        }
+        let loaded: LuaScript = try scripts.contains(name) ? script(withText: text) : compile(text)
+        scripts.keep(loaded, text: text)
         return name
+    }
+
+    /// Compiles a script, and charges for it. That takes about 0.1 µs for a byte.
+    private mutating func compile(_ text: [UInt8]) throws(KVError) -> LuaScript {
+        lookups.handledBytes += text.count * 100
+        let revision: LuaRevision = revision
+        let microseconds: Int = text.count / 10
+        if revision != .original { try charge(microseconds: microseconds) }
+        return try compile(prepaid: microseconds) { meter throws(KVError) in
+            try ScriptCache.compile(text, in: revision, meter: &meter)
+        }
     }
 
     /// Runs the compiler, and charges for the work that exceeds the prepaid microseconds, also if it fails.

@@ -65,17 +65,13 @@ final class ScriptMachine {
                 unsafe values.bytes(of: ByteView($0))
             }
         case .function(let function, let library):
-            let keys: [[UInt8]] = (0..<keyCount).map { _ in call.next().bytes }
-            let arguments: [[UInt8]] = (0..<argumentCount).map { _ in values.bytes(of: call.next())
-            }
-            if keepsLibrariesLoaded {
-                skippedSteps = lua.startLoaded(
-                    function, of: library, keys: keys, arguments: arguments, random: random,
-                    spent: spent)
-            } else {
-                lua.start(
-                    function, of: library, keys: keys, arguments: arguments, random: random,
-                    spent: spent)
+            unsafe skippedSteps = lua.start(
+                function, of: library, staysLoaded: keepsLibrariesLoaded, keyCount: keyCount,
+                argumentCount: argumentCount, random: random, spent: spent
+            ) {
+                unsafe call.next().buffer
+            } long: {
+                unsafe values.bytes(of: ByteView($0))
             }
         }
         return lua.revision == .original ? 0 : max(0, lua.limits.steps - spent) - lua.stepsLeft

@@ -20,14 +20,9 @@ package struct IndexHealth: Equatable, Sendable {
     package init() {}
 
     package init(of store: borrowing KVStore) {
-        guard store.search.unbuilt ?? store.search.unbuiltSuccessor != nil else { return }
-        for definition in store.search.catalog.definitions {
-            guard let index = store.search.index(of: definition) else { continue }
-            if let successor = index.successor, !successor.isBuilt {
-                upgrades.append(Build(name: definition.name, progress: successor.progress))
-            }
-            guard !index.isBuilt else { continue }
-            builds.append(Build(name: definition.name, progress: index.progress))
+        for index in store.search.allUnbuilt {
+            let build: Build = Build(name: index.contents.definition.name, progress: index.progress)
+            if index.isSuccessor { upgrades.append(build) } else { builds.append(build) }
         }
         lacksMemory = !builds.isEmpty && BackgroundIndexing.lacksMemory(store)
     }

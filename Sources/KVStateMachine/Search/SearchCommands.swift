@@ -14,21 +14,22 @@ enum SearchCommands: CommandFamily {
             syntax:
                 "index [ON <HASH | JSON>] [PREFIX count prefix [prefix ...]] [SCORE score] [STOPWORDS count [word ...]] SCHEMA field [AS name] <TEXT | TAG | NUMERIC | GEO | VECTOR> [option ...]",
             check: { _ = try IndexDefinition($0.words, $0.checkedRules) }
-        ) { catalog, call, store in
+        ) { call, store in
             let definition: IndexDefinition = try IndexDefinition(
                 call.words, SearchRules(store.semantics))
             try call.authorize(definition, in: store)
-            try catalog.add(definition)
+            try changeCatalog(of: definition.name, in: store) { try $0.add(definition) }
         },
         define(
             641, "ft.alter", -6, .denyoom, "Add fields to an index",
             syntax:
                 "index SCHEMA ADD field [AS name] <TEXT | TAG | NUMERIC | GEO | VECTOR> [option ...]",
             check: { _ = try addedFields(of: $0) }
-        ) { catalog, call, store in
-            try catalog.addFields(
-                try addedFields(of: call), to: try call.definition(named: call.words[0], in: store),
-                SearchRules(store.semantics))
+        ) { call, store in
+            let fields: [[UInt8]] = try addedFields(of: call)
+            let old: IndexDefinition = try call.definition(named: call.words[0], in: store)
+            let rules: SearchRules = SearchRules(store.semantics)
+            try changeCatalog(of: old.name, in: store) { try $0.addFields(fields, to: old, rules) }
         },
         CommandSpec.longStoreWrite(
             642, "ft.dropindex", -2, [.noscript, .dangerous], .search, since: "2.0.0",
@@ -46,9 +47,12 @@ enum SearchCommands: CommandFamily {
         define(
             645, "ft.aliasdel", -2, [], "Delete an alias of an index", syntax: "alias",
             check: { try $0.expect(count: 1) }
-        ) { catalog, call, store in
-            try catalog.removeAlias(call.words[0])
-            _ = try call.definition(named: call.words[0], in: store)
+        ) { call, store in
+            let alias: [UInt8] = call.words[0]
+            if store.search.catalog.isAlias(alias) {
+                _ = try call.definition(named: alias, in: store)
+            }
+            try changeCatalog(of: nil, in: store) { try $0.removeAlias(alias) }
         },
         read(646, "ft._list", -1, "List the indexes", syntax: "", complexity: "O(1)") {
             call, _, store in
@@ -85,14 +89,11 @@ enum SearchCommands: CommandFamily {
     // MARK: Entries
 
     /// Makes the spec of a command that changes the catalog.
-    ///
-    /// The command changes a copy, which replaces the catalog only if nothing is thrown.
     private static func define(
         _ number: UInt16, _ name: StaticString, _ arity: Int, _ flags: CommandFlags,
         _ summary: StaticString, syntax: StaticString,
         check: @escaping @Sendable (SearchCall) throws -> Void,
-        change:
-            @escaping @Sendable (inout IndexCatalog, SearchCall, borrowing KVStore) throws -> Void
+        change: @escaping @Sendable (SearchCall, borrowing KVStore) throws -> Void
     ) -> CommandSpec {
         .storeWrite(
             number, name, arity, flags.union(.noscript), .search, since: "1.0.0", summary,
@@ -100,9 +101,8 @@ enum SearchCommands: CommandFamily {
             keys: .none, complexity: "O(1). An index is built in the background.", from: .search,
             check: checking(.small, check)
         ) { store, call throws(KVError) in
-            var catalog: IndexCatalog = store.search.catalog
-            try translatingErrors { try change(&catalog, try SearchCall(call), store) }
-            replace(catalog, in: store)
+            try translatingErrors { try change(try SearchCall(call), store) }
+            store.lookups.handledBytes &+= 16 * call.arguments.count
             return .ok
         }
     }
@@ -115,13 +115,14 @@ enum SearchCommands: CommandFamily {
         define(
             number, name, -3, [], summary, syntax: "alias index", check: { try $0.expect(count: 2) }
         ) {
-            catalog, call, store in
-            if let old = try? catalog.definition(named: call.words[0]) {
+            call, store in
+            if let old = try? store.search.catalog.definition(named: call.words[0]) {
                 try call.authorize(old, in: store)
             }
-            try catalog.addAlias(
-                call.words[0], for: try call.definition(named: call.words[1], in: store),
-                mayReplace: mayReplace)
+            let index: IndexDefinition = try call.definition(named: call.words[1], in: store)
+            try changeCatalog(of: nil, in: store) {
+                try $0.addAlias(call.words[0], for: index, mayReplace: mayReplace)
+            }
         }
     }
 
@@ -186,10 +187,15 @@ enum SearchCommands: CommandFamily {
 
     // MARK: Changes
 
-    private static func replace(_ catalog: IndexCatalog, in store: borrowing KVStore) {
-        store.search.replaceCatalog(by: catalog, in: store.databases.first)
-        // Count the work: every change processes the whole catalog.
-        store.lookups.handledBytes &+= 16 * catalog.encoded.count
+    /// See ``SearchIndexes/changeCatalog(of:in:_:)``.
+    private static func changeCatalog(
+        of name: [UInt8]?, in store: borrowing KVStore,
+        _ change: (inout IndexCatalog) throws -> Void
+    ) rethrows {
+        let isCopied: Bool = store.isSharded || store.databases.first.hook.isUndoable
+        try store.search.changeCatalog(of: name, in: store.databases.first, change)
+        // Count the work: the directory encodes the whole catalog for the groups, and a savepoint copies it.
+        store.lookups.handledBytes &+= 16 * (isCopied ? store.search.catalog.byteCount : 1024)
     }
 
     private static func addedFields(of call: SearchCall) throws(KVError) -> [[UInt8]] {
@@ -230,9 +236,7 @@ enum SearchCommands: CommandFamily {
                     "ERR DD is not available in a sharded cluster: delete the keys, then drop the index"
             )
         }
-        var catalog: IndexCatalog = store.search.catalog
-        catalog.remove(definition)
-        replace(catalog, in: store)
+        changeCatalog(of: definition.name, in: store) { $0.remove(definition) }
         return deletes
             ? KeyDeletion(definition: definition, command: command) : FinishedWork(reply: .ok)
     }

@@ -23,8 +23,8 @@ final class SearchIndexes: WriteObserver {
     /// A restored store assumes the newest rules.
     private(set) var rules: SearchRules = .current
     private(set) var catalog: IndexCatalog = IndexCatalog()
-    /// The catalog's contribution to the state hash; 0 if it is empty.
-    private(set) var digest: UInt64 = 0
+    /// nil from a change of the catalog until ``digest`` is needed.
+    private var knownDigest: UInt64? = 0
     /// True if a changed key has yet to be indexed. Without indexes, checking this flag is a command's only cost.
     @safe @exclusivity(unchecked) private(set) var hasChanges: Bool = false
     /// False if nothing is left to read, to build or to free.
@@ -43,26 +43,37 @@ final class SearchIndexes: WriteObserver {
     var lease: ValueLease?
 
     private var indexes: [MaintainedIndex] = []
-    /// The elements of `indexes`, followed by their successors.
-    private var maintained: [MaintainedIndex] = []
-    /// Those of them that may have work. The others are never searched for any.
+    /// The successors of the `indexes`.
+    private var successors: [MaintainedIndex] = []
+    /// The indexes and successors that may have work. The others are never searched for any.
     private var active: [MaintainedIndex] = []
-    /// nil until a key changes after the indexes have.
-    private var coverage: IndexCoverage?
     /// The elements of `indexes`. Only looked up.
-    private var byName: [[UInt8]: MaintainedIndex] = [:]
+    private var byDefinition: [ObjectIdentifier: MaintainedIndex] = [:]
+    /// The rules by which all indexes are built or being built; nil if a rollback may have brought others back.
+    private var followedRules: SearchRules?
     private var discarded: [MaintainedIndex] = []
     /// The catalog and the indexes at the ``Savepoint``, if they have been replaced since.
     private var saved: (catalog: IndexCatalog, indexes: [MaintainedIndex])?
 
     func index(of definition: IndexDefinition) -> MaintainedIndex? {
-        byName[definition.name].flatMap { $0.contents.definition === definition ? $0 : nil }
+        byDefinition[ObjectIdentifier(definition)]
+    }
+
+    /// The catalog's contribution to the state hash; 0 if it is empty.
+    var digest: UInt64 {
+        if let knownDigest { return knownDigest }
+        let digest: UInt64 =
+            catalog.isEmpty ? 0 : catalog.encoded.withView { ValueDigest($0).rawValue | 1 }
+        knownDigest = digest
+        return digest
     }
 
     /// The first index that is being built.
     var unbuilt: MaintainedIndex? { active.first { !$0.isSuccessor && !$0.isBuilt } }
-    var unbuiltSuccessor: MaintainedIndex? { maintained[indexes.count...].first { !$0.isBuilt } }
-    private var hasBuiltSuccessor: Bool { maintained[indexes.count...].contains(where: \.isBuilt) }
+    var unbuiltSuccessor: MaintainedIndex? { successors.first { !$0.isBuilt } }
+    /// The indexes and successors that are being built.
+    var allUnbuilt: [MaintainedIndex] { active.filter { !$0.isBuilt } }
+    private var hasBuiltSuccessor: Bool { successors.contains(where: \.isBuilt) }
     var hasMarkedKeys: Bool { mayHaveWork && nextQueue(in: .all(building: nil)) != nil }
 
     var hasGarbage: Bool {
@@ -79,11 +90,63 @@ final class SearchIndexes: WriteObserver {
         save(in: keyspace)
         if catalog.isEmpty, !new.isEmpty { keyspace.hook.add(self) }
         if new.isEmpty { keyspace.hook.remove(self) }
-        catalog = new
-        digest = new.isEmpty ? 0 : new.encoded.withView { ValueDigest($0).rawValue | 1 }
+        (catalog, knownDigest) = (new, nil)
         replaceIndexes(
             by: new.definitions.map { index(of: $0) ?? MaintainedIndex($0, rules, keyspace.secret) }
         )
+    }
+
+    /// Changes the catalog in place, without visiting the indexes that stay.
+    /// - Parameters:
+    ///   - name: The index that `change` creates, alters or drops; nil if it changes only aliases.
+    ///   - change: If it throws, it must leave the catalog as it was.
+    func changeCatalog(
+        of name: [UInt8]?, in keyspace: borrowing Keyspace,
+        _ change: (inout IndexCatalog) throws -> Void
+    ) rethrows {
+        let (old, wasEmpty): (IndexDefinition?, Bool) = (
+            name.flatMap { try? catalog.definition(named: $0) }, catalog.isEmpty
+        )
+        save(in: keyspace)
+        try change(&catalog)
+        knownDigest = nil
+        if wasEmpty, !catalog.isEmpty { keyspace.hook.add(self) }
+        if catalog.isEmpty { keyspace.hook.remove(self) }
+        guard let name else { return }
+        if let old, let index = index(of: old) { discard(index) }
+        if let new = try? catalog.definition(named: name) {
+            append(MaintainedIndex(new, rules, keyspace.secret))
+        }
+        hasChanges = active.contains { !$0.changed.isEmpty }
+        (mayHaveWork, lease) = (true, nil)
+    }
+
+    private func append(_ index: MaintainedIndex) {
+        assert(WorkProbe.note(visits: 1))
+        indexes.append(index)
+        byDefinition[ObjectIdentifier(index.contents.definition)] = index
+        byteCount += index.contents.byteCount
+        (index.isKept, index.isSuccessor) = (true, false)
+        activate(index)
+        guard let successor = index.successor else { return }
+        successors.append(successor)
+        (successor.isKept, successor.isSuccessor) = (true, true)
+        activate(successor)
+    }
+
+    private func discard(_ index: MaintainedIndex) {
+        if let position = indexes.lastIndex(where: { $0 === index }) {
+            indexes.remove(at: position)
+        }
+        byDefinition[ObjectIdentifier(index.contents.definition)] = nil
+        byteCount -= index.contents.byteCount
+        for case let part? in [index, index.successor] {
+            (part.isKept, part.isActive) = (false, false)
+            discarded.append(part)
+        }
+        successors.removeAll { !$0.isKept }
+        active.removeAll { !$0.isKept }
+        queries.close { !$0.index.isKept }
     }
 
     private func save(in keyspace: borrowing Keyspace) {
@@ -95,16 +158,16 @@ final class SearchIndexes: WriteObserver {
         guard let old = saved.take(), isUndone else { return }
         replaceIndexes(by: old.indexes)
         replaceCatalog(by: old.catalog, in: keyspace)
-        hiddenUntil = -1
+        (hiddenUntil, followedRules) = (-1, nil)
     }
 
     /// Begins to build the indexes again if the machine version has other rules. The complete ones keep answering meanwhile.
     @inline(never)
     func followRules(of version: MachineVersion, in keyspace: borrowing Keyspace) {
         if Semantics(version).has(.search) { rules = SearchRules(Semantics(version)) }
-        guard indexes.contains(where: { ($0.successor ?? $0).contents.rules != rules }) else {
-            return
-        }
+        guard exchange(&followedRules, with: rules) != rules,
+            indexes.contains(where: { ($0.successor ?? $0).contents.rules != rules })
+        else { return }
         hasUnloggedWork = true
         replaceIndexes(
             by: indexes.map { index in
@@ -119,18 +182,13 @@ final class SearchIndexes: WriteObserver {
     }
 
     private func replaceIndexes(by new: [MaintainedIndex]) {
-        let old: [MaintainedIndex] = exchange(&maintained, with: new + new.compactMap(\.successor))
-        for index in old { index.isKept = false }
-        for (position, index) in maintained.enumerated() {
-            (index.isKept, index.isSuccessor) = (true, position >= new.count)
-        }
+        let old: [MaintainedIndex] = indexes + successors
+        for index in old { (index.isKept, index.isActive) = (false, false) }
+        (indexes, successors, active, byDefinition, byteCount) = ([], [], [], [:], 0)
+        for index in new { append(index) }
         queries.close { !$0.index.isKept }
         discarded = (discarded + old).filter { !$0.isKept }
-        (indexes, active, coverage, byName) = (new, maintained, nil, [:])
-        for index in maintained { index.isActive = true }
-        for index in new { byName[index.contents.definition.name] = index }
-        byteCount = new.reduce(0) { $0 + $1.contents.byteCount }
-        hasChanges = maintained.contains { !$0.changed.isEmpty }
+        hasChanges = active.contains { !$0.changed.isEmpty }
         (mayHaveWork, lease) = (true, nil)
     }
 
@@ -183,10 +241,12 @@ final class SearchIndexes: WriteObserver {
 
     @inline(__always)
     private func forEachIndex(covering key: ByteView, _ body: (MaintainedIndex) -> Void) {
-        guard !maintained.isEmpty else { return }
-        let current: IndexCoverage = coverage ?? IndexCoverage(maintained)
-        coverage = current
-        current.forEachIndex(covering: key, body)
+        unsafe catalog.forEachDefinition(covering: key.buffer) { definition in
+            assert(WorkProbe.note(visits: 1))
+            guard let index = index(of: definition) else { return }
+            body(index)
+            if let successor = index.successor { body(successor) }
+        }
     }
 
     private func activate(_ index: MaintainedIndex) {
@@ -218,7 +278,7 @@ final class SearchIndexes: WriteObserver {
 
     /// Schedules a check of the hidden documents of a slot move, which removes those whose keys were not adopted.
     func endMove() {
-        for index in maintained {
+        for index in indexes + successors {
             (index.hiddenCursor, mayHaveWork) = (0, true)
             activate(index)
         }
@@ -319,43 +379,4 @@ final class SearchIndexes: WriteObserver {
 
 extension KVStore {
     package var indexCount: Int { search.catalog.definitions.count }
-}
-
-extension IndexCatalog {
-    /// The encoded catalog: the number of records in 4 bytes, and then the records.
-    ///
-    /// A record is the number of its words in 4 bytes, and then each word after its length.
-    var encoded: [UInt8] {
-        var writer: ByteWriter = ByteWriter()
-        writer.write(UInt32(records.count))
-        for words in records { writer.write(words: words) }
-        return writer.bytes
-    }
-
-    /// - Parameter known: An existing catalog. Its definitions are reused where they match, which keeps their indexes.
-    init(restoring reader: inout ByteReader, reusing known: IndexCatalog) throws(DecodingFailure) {
-        let start: Int = reader.position
-        var records: [[[UInt8]]] = []
-        for _ in 0..<(try reader.read(UInt32.self)) { records.append(try reader.readWords()) }
-        guard let catalog = try? IndexCatalog(records: records, reusing: known), !catalog.isEmpty
-        else {
-            throw DecodingFailure("definitions of indexes", at: start)
-        }
-        self = catalog
-    }
-}
-
-extension ByteWriter {
-    mutating func write(words: [[UInt8]]) {
-        write(UInt32(words.count))
-        for word in words { write(counted: word) }
-    }
-}
-
-extension ByteReader {
-    mutating func readWords() throws(DecodingFailure) -> [[UInt8]] {
-        var words: [[UInt8]] = []
-        for _ in 0..<(try read(UInt32.self)) { words.append(try readCounted()) }
-        return words
-    }
 }

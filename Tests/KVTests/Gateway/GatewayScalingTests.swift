@@ -69,6 +69,25 @@ import Testing
             #expect(waiter.answer.contains(line.contains("DESTROY") ? "NOGROUP" : "1-1"))
         }
 
+        @Test func `a group is woken although its entry has used too many groups to list`() {
+            let harness = GatewayHarness()
+            let (client, waiter) = (harness.connect(), harness.connect())
+            _ = client.call("XADD s 1-1 f v", "XGROUP CREATE s g $")
+            #expect(waiter.call("XREADGROUP GROUP g c BLOCK 0 STREAMS s >") == "")
+            let ack = "redis.call('XACK','s',('n'):rep(400000),'1-1');"
+            _ = client.call("EVAL \(ack + ack + ack)redis.call('XGROUP','SETID','s','g','0') 0")
+            #expect(waiter.answer.contains("1-1"))
+        }
+
+        @Test func `the list of an entry's groups has a limit`() {
+            var groups = ChangedGroups()
+            let counts: [Int?] = (0..<4).map { _ in
+                [UInt8](repeating: 1, count: 200_000).withView { groups.add($0, of: $0, in: 0) }
+                return groups.all?.count
+            }
+            #expect(counts == [1, 2, nil, nil])
+        }
+
         @Test func `each script costs the same however many others wait`() {
             let work: [Int] = [200, 1000].map { count in
                 let harness = GatewayHarness()
@@ -128,6 +147,58 @@ import Testing
             }
         }
 
+        @Test func `a change of one index ignores the others`() throws {
+            let work: [Int] = try [10, 100].map { size in
+                let bench = StoreBench()
+                for number in 0..<size {
+                    try bench.run("FT.CREATE i\(number) PREFIX 1 p\(number): SCHEMA n NUMERIC")
+                }
+                let lines = [
+                    "FT.CREATE own PREFIX 1 own: SCHEMA n NUMERIC", "FT.ALTER own SCHEMA ADD t TAG",
+                    "FT.ALIASADD a own", "FT.ALIASDEL a", "FT.DROPINDEX own",
+                ]
+                return WorkProbe.measure {
+                    for line in lines { #expect((try? bench.run(line)) == .ok) }
+                }
+            }
+            #expect(work[1] == work[0])
+        }
+
+        @Test func `a catalog that has been changed in place equals a restored one`() throws {
+            let bench = StoreBench()
+            let lines = [
+                "FT.CREATE i PREFIX 2 ab abc SCHEMA n NUMERIC",
+                "FT.CREATE j PREFIX 1 a SCHEMA t TEXT",
+                "FT.CREATE k PREFIX 1 abcd SCHEMA t TEXT", "HSET abcd n 1 t word",
+                "FT.ALIASADD x i",
+                "FT.ALIASADD y j", "FT.ALIASUPDATE y k", "FT.ALIASADD z j",
+                "FT.ALTER x SCHEMA ADD t TEXT", "FT.DROPINDEX z", "HSET abcde t word",
+            ]
+            for line in lines { try bench.run(line) }
+            let restored = try StoreBench(restoring: bench.captured)
+            for line in ["FT.SEARCH x word NOCONTENT", "FT.SEARCH y word NOCONTENT", "FT.INFO z"] {
+                #expect(try bench.run(line) == restored.run(line))
+            }
+            let (one, other) = (bench.store.search, restored.store.search)
+            #expect(one.digest == other.digest && one.byteCount == other.byteCount)
+            #expect(one.catalog.byteCount == other.catalog.byteCount)
+        }
+
+        @Test func `a prefix counts against the overlap of longer and shorter ones`() throws {
+            let bench = StoreBench()
+            func create(_ name: String, _ prefixes: String) throws -> Bool {
+                try bench.run("FT.CREATE \(name) PREFIX \(prefixes) SCHEMA n NUMERIC") == .ok
+            }
+            for name in ["i", "j"] {
+                #expect(try create(name, "15" + String(repeating: " ab", count: 15)))
+            }
+            #expect(try create("k", "2 abc abd") && create("l", "1 a"))
+            for prefixes in ["0", "1 ab", "2 x abcd"] { #expect(try !create("m", prefixes)) }
+            #expect(try create("m", "1 abe"))
+            try bench.run("FT.DROPINDEX l")
+            #expect(try create("n", "0"))
+        }
+
         @Test func `an index gets each key that one of its prefixes covers`() throws {
             let bench = StoreBench()
             let prefixes = ["1 a", "2 ab abc", "2 abd b", "1 ab", "0"]
@@ -147,6 +218,37 @@ import Testing
                 let client = harness.connect()
                 return { #expect(client.call("ACL SETUSER u7 off") == "+OK") }
             }
+        }
+
+        @Test func `a table of many users tells which of them have been replaced`() throws {
+            var random = SplitMix64(seed: 1)
+            var (table, names) = (UserTable.empty, Set([User.defaultName]))
+            var older: UserTable = table
+            for step in 0..<500 {
+                let name = "u\(random.next() % 150)".bytes
+                if step < 250 || step % 5 == 0 {
+                    table = try table.setting(name, [], at: .zero)
+                    names.insert(name)
+                } else {
+                    table = try table.removing([name]).0
+                    names.remove(name)
+                }
+                guard step % 25 == 24 else { continue }
+                #expect(table.all.map(\.name) == names.sorted { $0.lexicographicallyPrecedes($1) })
+                let replaced = older.all.filter { table.user(named: $0.name) !== $0 }
+                #expect(table.replacedUsers(of: older).map(\.name) == replaced.map(\.name))
+                older = table
+            }
+        }
+
+        @Test func `a loaded script is not compiled again, however many others have run`() throws {
+            let bench = StoreBench()
+            bench.store.scripting.scripts = ScriptCache(limit: 2100)
+            let texts = (1...5).map { "return \($0)".bytes }
+            for text in texts { try bench.run("SCRIPT LOAD", text) }
+            for number in 6...9 { try bench.run("EVAL return(\(number)) 0") }
+            var cache: ScriptCache = bench.store.scripting.scripts
+            #expect(try texts.allSatisfy { cache.use(named: try LuaScript($0).digest) != nil })
         }
 
         @Test func `a full script cache evicts without a scan for each script`() throws {

@@ -42,7 +42,12 @@ import Testing
         try fillCache()
         let restored: StoreBench = try StoreBench(restoring: kv.captured)
         #expect(restored.captured == kv.captured)
-        #expect(try run(named: "return 1", on: restored) == .integer(1))
+        // Only the restored store has to compile the script.
+        for bench in [kv, restored] {
+            #expect(try run(named: "return 1", on: bench) == .integer(1))
+        }
+        let digests: [UInt64] = [kv, restored].map { $0.store.scripting.scripts.digest }
+        #expect(digests[0] == digests[1])
         let count: Int = restored.store.scripting.scripts.kept.count
         #expect(count == 1)
     }

@@ -81,6 +81,24 @@ import Testing
         #expect(try bench.run("EVAL", script, "0".bytes) == expected)
     }
 
+    @Test func `a library does not keep the memory of a large call`() throws {
+        let bench = StoreBench()
+        let text = """
+            #!lua name=a
+            redis.register_function('f', function(keys, arguments)
+              local all = {}
+              for i = 1, tonumber(arguments[1]) do all[i] = {loadstring('return ' .. i)} end
+            end)
+            """
+        try bench.run("FUNCTION LOAD", text.bytes)
+        let sizes: [Int] = try [0, 1500].map { count in
+            #expect(try bench.run("FCALL f 0 \(count)") == .null)
+            return bench.store.scripting.machine?.lua.libraries.byteCount ?? 0
+        }
+        #expect(sizes[0] > 64 << 10 && sizes[0] < 128 << 10)
+        #expect(sizes[1] > sizes[0] && sizes[1] < sizes[0] + (96 << 10))
+    }
+
     @Test func `a replaced library is called at once`() throws {
         let bench = StoreBench()
         for number in 1...3 {

@@ -7,7 +7,16 @@ enum Library: UInt8, CaseIterable {
     /// What scripts get in their hands, but find under no name.
     case hidden
 
-    fileprivate var functions: [String] {
+    /// For each library, its name and those of its functions in Lua. Reflection is too slow to repeat for each heap.
+    fileprivate static let names: [(library: String, functions: [String])] = allCases.map {
+        ("\($0)", $0.functions.map(snakeCase))
+    }
+
+    private static func snakeCase(_ name: String) -> String {
+        name.map { $0.isUppercase ? "_" + $0.lowercased() : String($0) }.joined()
+    }
+
+    private var functions: [String] {
         switch self {
         case .base: BaseFunction.allCases.map { "\($0)" }
         case .string: StringFunction.allCases.map { "\($0)" }
@@ -75,9 +84,7 @@ extension LuaMachine {
         do throws(Fault) {
             try prepareStack(64)
             world.globals = try heap.table()
-            for name in Metamethod.allCases {
-                world.metamethods.append(try heap.string("__\(name)"))
-            }
+            for name in Metamethod.names { world.metamethods.append(try heap.string(name)) }
             world.err = try heap.string("err")
             world.outOfMemory = try heap.string("not enough memory")
             for kind in Value.Kind.allCases { world.typeNames.append(try heap.string(kind.name)) }
@@ -101,14 +108,11 @@ extension LuaMachine {
 
     private mutating func create(_ library: Library) throws(Fault) {
         let table = library == .base ? world.globals : try heap.table()
-        for (index, name) in library.functions.enumerated() {
-            var snake = ""
-            for character in name {
-                snake += character.isUppercase ? "_" + character.lowercased() : String(character)
-            }
-            try heap.set(table, snake, library.value(UInt8(index)))
+        let (own, functions): (String, [String]) = Library.names[Int(library.rawValue)]
+        for (index, name) in functions.enumerated() {
+            try heap.set(table, name, library.value(UInt8(index)))
         }
-        if library != .base { try heap.set(world.globals, "\(library)", table) }
+        if library != .base { try heap.set(world.globals, own, table) }
     }
 
     private mutating func addConstants() throws(Fault) {

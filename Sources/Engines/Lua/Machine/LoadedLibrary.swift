@@ -19,12 +19,14 @@ final class LoadedLibrary {
     var library: LuaLibrary
     /// nil if the library cannot stay loaded, because its text has failed or has created a coroutine.
     var registration: Registration?
-    var byteCount: Int = 0
+    /// The memory that it keeps between calls.
+    fileprivate(set) var byteCount: Int = 0
 
     init(_ library: LuaLibrary, seed: UInt64) {
         self.library = library
         holder = LuaMachine(
             limits: LuaLimits(), seed: seed, hasRedis8Libraries: true, stackCapacity: 64)
+        holder.heap.spareCapacity = 128
     }
 }
 
@@ -34,10 +36,7 @@ struct LoadedLibraries {
     private var byName: [String: LoadedLibrary] = [:]
     /// In the order in which they were loaded.
     private var all: [LoadedLibrary] = []
-    private var byteCount: Int = 0
-
-    /// The memory of a heap without a library.
-    static var overhead: Int { 96 << 10 }
+    private(set) var byteCount: Int = 0
 
     func find(_ library: LuaLibrary) -> LoadedLibrary? {
         byName[library.name].flatMap { $0.library.program === library.program ? $0 : nil }
@@ -57,6 +56,13 @@ struct LoadedLibraries {
         byteCount += loaded.byteCount
     }
 
+    /// Counts a library with the current size of its heap, and with its programs, which it keeps even after its deletion.
+    mutating func setSize(of loaded: LoadedLibrary, heap: Int) {
+        let size: Int =
+            heap + loaded.library.program.bytes + (loaded.library.aliasedProgram?.bytes ?? 0)
+        byteCount += size - exchange(&loaded.byteCount, with: size)
+    }
+
     private mutating func remove(_ loaded: LoadedLibrary) -> LoadedLibrary {
         byName[loaded.library.name] = nil
         if let index = all.firstIndex(where: { $0 === loaded }) { all.remove(at: index) }
@@ -66,41 +72,55 @@ struct LoadedLibraries {
 }
 
 extension LuaMachine {
-    /// Makes a function ready to run, and runs the text of its library only if that is not loaded yet.
+    /// Makes a function ready to run, without copies of its keys and arguments.
     ///
-    /// The function is always charged for the text, because another replica may have to run it.
-    /// - Precondition: The machine has the libraries of Redis 8.8.
+    /// The function is always charged for the library's text, because another replica may have to run it.
+    /// - Parameters:
+    ///   - staysLoaded: True to run the text only if the library is not loaded yet. It needs the libraries of Redis 8.8.
+    ///   - next: Returns the keys and then the arguments, one for each call.
+    ///   - long: Returns an array with the bytes of a long argument, which the function shares.
     /// - Returns: The steps that were charged but not taken.
-    package mutating func startLoaded(
-        _ function: LuaLibrary.Function, of library: LuaLibrary, keys: [[UInt8]],
-        arguments: [[UInt8]], random: UInt64, spent: Int
+    package mutating func start(
+        _ function: LuaLibrary.Function, of library: LuaLibrary, staysLoaded: Bool, keyCount: Int,
+        argumentCount: Int, random: UInt64, spent: Int, next: () -> UnsafeRawBufferPointer,
+        long: (UnsafeRawBufferPointer) -> [UInt8]
     ) -> Int {
         if isRunning { reset() }
-        let known: LoadedLibrary? = libraries.find(library)
-        let loaded: LoadedLibrary = known ?? load(library)
-        guard let registration = loaded.registration else {
-            start(
-                function, of: library, keys: keys, arguments: arguments, random: random,
-                spent: spent)
-            return 0
+        let known: LoadedLibrary? = staysLoaded ? libraries.find(library) : nil
+        let loaded: LoadedLibrary? = staysLoaded ? known ?? load(library) : nil
+        let registration: LoadedLibrary.Registration? = loaded?.registration
+        if let loaded, let registration {
+            enter(loaded)
+            jsonOptions = registration.jsonOptions
+            protocolVersion = registration.protocolVersion
         }
-        enter(loaded)
-        (jsonOptions, protocolVersion) = (registration.jsonOptions, registration.protocolVersion)
         start(named: function.name, random: random, spent: spent) { machine throws(Fault) in
-            try machine.prepay(registration.steps)
-            try machine.push(registration.dispatcher)
+            if let registration {
+                try machine.prepay(registration.steps)
+                try machine.push(registration.dispatcher)
+            } else {
+                try machine.pushRegistrar(of: library.program, aliased: library.aliasedProgram)
+            }
             try machine.push(machine.heap.string(function.name))
-            try machine.push(machine.list(keys))
-            try machine.push(machine.list(arguments))
+            let keys: Value = try unsafe machine.list(count: keyCount, next, long)
+            try machine.push(keys)
+            let arguments: Value = try unsafe machine.list(count: argumentCount, next, long)
+            try machine.push(arguments)
         }
-        return known == nil || waitingFault != nil ? 0 : registration.steps
+        return known == nil || waitingFault != nil ? 0 : registration?.steps ?? 0
     }
 
-    /// Returns to the machine's own heap.
+    /// Returns to the machine's own heap. Call it after a reset of the library's.
     @inline(never)
     mutating func leaveLibrary() {
         guard let loaded = activeLibrary.take() else { return }
-        let budget: StepBudget = heap.budget
+        let (budget, spare): (StepBudget, Int) = (heap.budget, heap.spareCapacity)
+        functions.shrink(to: 2 * functions.count + spare)
+        constants.shrink(to: 2 * constants.count + spare)
+        if programs.capacity > spare { programs = programs.map { $0 } }
+        libraries.setSize(
+            of: loaded,
+            heap: heap.reservedBytes + functions.reservedBytes + constants.reservedBytes)
         swapHeap(with: &loaded.holder)
         heap.budget = budget
     }
@@ -126,10 +146,9 @@ extension LuaMachine {
         loaded.holder.world.programCount = world.programCount
         loaded.holder.reset()
         loaded.library = library
+        libraries.add(loaded)
         enter(loaded)
         loaded.registration = register(library)
-        loaded.byteCount = LoadedLibraries.overhead + loaded.holder.heap.libraryBytes
-        libraries.add(loaded)
         return loaded
     }
 

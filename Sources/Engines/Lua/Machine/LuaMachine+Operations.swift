@@ -6,6 +6,8 @@ internal import SwiftRaftNumerics
 enum Metamethod: UInt8, CaseIterable {
     case index, newindex, call, add, sub, mul, div, mod, pow, unm, concat, eq, lt, le, tostring,
         metatable
+
+    static let names: [String] = allCases.map { "__\($0)" }
 }
 
 // What instructions do when it is not the simple case.

@@ -12,7 +12,7 @@
     /// True if an allocation since the last ``reset()`` has not come from the buffer.
     private(set) var hasOverflowed: Bool = false
 
-    private static var capacity: Int { 64 << 10 }
+    static var capacity: Int { 64 << 10 }
     private static var largestAllocation: Int { 2 << 10 }
 
     init() { unsafe base = .allocate(byteCount: Self.capacity, alignment: 16) }

@@ -24,6 +24,8 @@
 
     deinit { unsafe base.deallocate() }
 
+    var reservedBytes: Int { capacity &* MemoryLayout<Element>.stride }
+
     @inline(__always)
     subscript(index: Int) -> Element {
         _read {

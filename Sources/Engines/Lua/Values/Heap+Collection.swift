@@ -19,6 +19,7 @@ extension Heap {
     /// - Throws: If more than the limit is still in use.
     mutating func collect() throws(Fault) {
         while reached.count > 0 { lookInto(reached.removeLast()) }
+        reached.shrink(to: spareCapacity)
         // A sweep visits vacant slots too.
         budget.surchargeUnchecked(
             (texts.count + tables.count + closures.count + coroutines.count + cells.count) / 2)

@@ -65,6 +65,8 @@ struct Heap: ~Copyable {
     /// The library's tables that the running function has changed, and its variables, as they were before the call.
     private var originalTables: Block<OriginalTable> = Block(capacity: 1)
     private var originalCells: Block<Value> = Block(capacity: 1)
+    /// The number of objects of each kind for which ``reset()`` may keep memory, besides the pinned ones.
+    var spareCapacity: Int = 1024
     static let firstThreshold = 1 << 20
 
     init(seed: UInt64) {
@@ -143,8 +145,18 @@ struct Heap: ~Copyable {
             tables[original.index] = original.table
         }
         for index in 0..<originalCells.count { cells[index] = originalCells[index] }
-        originalTables.shrink(to: 64)
-        reached.shrink(to: 1024)
+        originalTables.shrink(to: 16)
+    }
+
+    /// The memory that the heap holds after ``reset()``, including spare capacity.
+    var reservedBytes: Int {
+        let stores: Int =
+            texts.reservedBytes + tables.reservedBytes + closures.reservedBytes
+            + cells.reservedBytes + coroutines.reservedBytes
+        let buffers: Int =
+            chains.reservedBytes + reached.reservedBytes + converted.reservedBytes
+            + originalTables.reservedBytes + originalCells.reservedBytes
+        return pinnedBytes + Arena.capacity + stores + buffers
     }
 
     /// Sets the bytes that a script may use besides the pinned ones.
@@ -163,16 +175,17 @@ struct Heap: ~Copyable {
                 chains[home] = texts[Int(chains[home]) - 1].next
             }
         }
+        let spare: Int = spareCapacity
         if arena.hasOverflowed {
-            texts.reset { [arena] in arena.free($0) }
-            closures.reset { [arena] in unsafe arena.free($0.cells) }
+            texts.reset(keeping: spare) { [arena] in arena.free($0) }
+            closures.reset(keeping: spare) { [arena] in unsafe arena.free($0.cells) }
         } else {
-            texts.reset()
-            closures.reset()
+            texts.reset(keeping: spare)
+            closures.reset(keeping: spare)
         }
-        tables.reset { $0.free() }
-        cells.reset()
-        coroutines.reset { Self.free($0) }
+        tables.reset(keeping: spare) { $0.free() }
+        cells.reset(keeping: spare)
+        coroutines.reset(keeping: spare) { Self.free($0) }
         if chains.count > max(4096, 16 * texts.pinned) {
             rebuildChains(max(1024, 2 << (Int.bitWidth - texts.pinned.leadingZeroBitCount)))
         }

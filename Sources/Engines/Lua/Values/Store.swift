@@ -14,6 +14,7 @@ struct Store<Object: BitwiseCopyable>: ~Copyable {
 
     /// Places in use and vacant ones.
     var count: Int { objects.count }
+    var reservedBytes: Int { objects.reservedBytes &+ marks.reservedBytes &+ vacant.reservedBytes }
 
     @inline(__always)
     subscript(index: Int) -> Object {
@@ -70,19 +71,20 @@ struct Store<Object: BitwiseCopyable>: ~Copyable {
     mutating func unpinLibrary() { pinned = permanent }
 
     /// Frees all that came after ``pin()``.
-    mutating func reset(_ free: (Object) -> Void) {
+    /// - Parameter spare: The number of further objects for which memory may stay.
+    mutating func reset(keeping spare: Int, _ free: (Object) -> Void) {
         for index in pinned..<objects.count where marks[index] != .free { free(objects[index]) }
-        reset()
+        reset(keeping: spare)
     }
 
     /// The same for objects that own no memory.
-    mutating func reset() {
+    mutating func reset(keeping spare: Int) {
         objects.truncate(to: pinned)
         marks.truncate(to: pinned)
         vacant.truncate(to: 0)
         // One large script is not to keep its memory for ever.
-        objects.shrink(to: max(1024, 2 * pinned))
-        marks.shrink(to: max(1024, 2 * pinned))
-        vacant.shrink(to: 1024)
+        objects.shrink(to: 2 &* pinned &+ spare)
+        marks.shrink(to: 2 &* pinned &+ spare)
+        vacant.shrink(to: spare)
     }
 }

@@ -6,6 +6,10 @@ package struct IndexCatalog {
     package private(set) var definitions: [IndexDefinition] = []
     package private(set) var aliases: [(alias: [UInt8], index: [UInt8])] = []
 
+    /// The size of the words of all definitions and aliases.
+    package private(set) var byteCount: Int = 0
+
+    private var prefixes: PrefixTree = PrefixTree()
     /// The definitions by their names and aliases. Only looked up.
     private var byName: [[UInt8]: IndexDefinition] = [:]
 
@@ -22,17 +26,29 @@ package struct IndexCatalog {
         return found
     }
 
+    package func isAlias(_ name: [UInt8]) -> Bool { byName[name].map { $0.name != name } ?? false }
+
+    /// Calls `body` once for each definition that has a prefix of the key.
+    package func forEachDefinition(
+        covering key: UnsafeRawBufferPointer, _ body: (IndexDefinition) -> Void
+    ) {
+        unsafe prefixes.forEachDefinition(covering: key, body)
+    }
+
     package mutating func add(_ definition: IndexDefinition) throws {
-        guard (try? self.definition(named: definition.name)) == nil else {
+        guard byName[definition.name] == nil else {
             throw SearchError("Index already exists")
         }
         guard definitions.count < SearchLimits.indexes else {
             throw SearchError(limit: "there can be at most \(SearchLimits.indexes) indexes")
         }
         try reserve(definition.words)
-        try checkOverlap(with: definition)
-        definitions.append(definition)
-        byName[definition.name] = definition
+        append(definition)
+        guard prefixes.overlap(of: definition) <= SearchLimits.overlap else {
+            remove(definition)
+            throw SearchError(
+                limit: "at most \(SearchLimits.overlap) indexes can cover the same key")
+        }
     }
 
     /// - Parameter fields: As they follow `SCHEMA`.
@@ -41,41 +57,49 @@ package struct IndexCatalog {
     ) throws {
         let new: IndexDefinition = try old.adding(fields, rules)
         try reserve(fields)
-        definitions = definitions.map { $0 === old ? new : $0 }
-        byName = byName.mapValues { $0 === old ? new : $0 }
+        if let position = definitions.lastIndex(where: { $0 === old }) {
+            definitions[position] = new
+        }
+        for (alias, index) in aliases where index == old.name { byName[alias] = new }
+        byName[old.name] = new
+        prefixes.remove(old)
+        prefixes.insert(new)
+        byteCount += IndexDefinition.byteCount(of: fields)
     }
 
     package mutating func remove(_ definition: IndexDefinition) {
-        definitions.removeAll { $0 === definition }
-        for (alias, index) in aliases where index == definition.name { byName[alias] = nil }
+        guard let position = definitions.lastIndex(where: { $0 === definition }) else { return }
+        definitions.remove(at: position)
+        for position in aliases.indices.reversed() where aliases[position].index == definition.name
+        {
+            removeAlias(at: position)
+        }
         byName[definition.name] = nil
-        aliases.removeAll { $0.index == definition.name }
+        prefixes.remove(definition)
+        byteCount -= IndexDefinition.byteCount(of: definition.words)
     }
 
     package mutating func addAlias(_ alias: [UInt8], for index: IndexDefinition, mayReplace: Bool)
         throws
     {
-        guard !definitions.contains(where: { $0.name == alias }) else {
+        guard byName[alias]?.name != alias else {
             throw SearchError("Alias conflicts with an existing index name")
         }
-        let others: [(alias: [UInt8], index: [UInt8])] = aliases.filter { $0.alias != alias }
-        guard mayReplace || others.count == aliases.count else {
-            throw SearchError("Alias already exists")
-        }
-        guard others.count < 4 * SearchLimits.indexes else {
+        let exists: Bool = isAlias(alias)
+        guard mayReplace || !exists else { throw SearchError("Alias already exists") }
+        guard aliases.count - (exists ? 1 : 0) < 4 * SearchLimits.indexes else {
             throw SearchError(limit: "there can be at most \(4 * SearchLimits.indexes) aliases")
         }
         try reserve([alias, index.name])
-        aliases = others + [(alias, index.name)]
-        byName[alias] = byName[index.name]
+        if exists { try removeAlias(alias) }
+        append(alias: alias, for: index)
     }
 
     package mutating func removeAlias(_ alias: [UInt8]) throws {
-        guard let position = aliases.firstIndex(where: { $0.alias == alias }) else {
+        guard let position = aliases.lastIndex(where: { $0.alias == alias }) else {
             throw SearchError("Alias does not exist")
         }
-        aliases.remove(at: position)
-        byName[alias] = nil
+        removeAlias(at: position)
     }
 
     /// The stored form: the words of each definition, and then each alias with its index. A definition has more than two words.
@@ -87,33 +111,35 @@ package struct IndexCatalog {
     package init(records: [[[UInt8]]], reusing known: IndexCatalog) throws {
         for words in records {
             if words.count == 2 {
-                let index: IndexDefinition = try self.definition(named: words[1])
-                aliases.append((words[0], index.name))
-                byName[words[0]] = index
+                append(alias: words[0], for: try definition(named: words[1]))
             } else {
-                let same: IndexDefinition? = known.definitions.first { $0.words == words }
-                let definition: IndexDefinition = try same ?? IndexDefinition(words)
-                definitions.append(definition)
-                byName[definition.name] = definition
+                let same: IndexDefinition? = words.first.flatMap { known.byName[$0] }
+                append(try same.flatMap { $0.words == words ? $0 : nil } ?? IndexDefinition(words))
             }
         }
     }
 
-    private func checkOverlap(with new: IndexDefinition) throws {
-        let prefixes: [[UInt8]] = (definitions + [new]).flatMap(\.prefixes)
-        var nested: [[UInt8]] = []
-        for prefix in prefixes.sorted(by: { $0.lexicographicallyPrecedes($1) }) {
-            while let last = nested.last, !prefix.starts(with: last) { nested.removeLast() }
-            nested.append(prefix)
-            guard nested.count <= SearchLimits.overlap else {
-                throw SearchError(
-                    limit: "at most \(SearchLimits.overlap) indexes can cover the same key")
-            }
-        }
+    private mutating func append(_ definition: IndexDefinition) {
+        definitions.append(definition)
+        byName[definition.name] = definition
+        prefixes.insert(definition)
+        byteCount += IndexDefinition.byteCount(of: definition.words)
+    }
+
+    private mutating func append(alias: [UInt8], for index: IndexDefinition) {
+        aliases.append((alias, index.name))
+        byName[alias] = index
+        byteCount += IndexDefinition.byteCount(of: [alias, index.name])
+    }
+
+    private mutating func removeAlias(at position: Int) {
+        let (alias, index): ([UInt8], [UInt8]) = aliases.remove(at: position)
+        byName[alias] = nil
+        byteCount -= IndexDefinition.byteCount(of: [alias, index])
     }
 
     private func reserve(_ words: [[UInt8]]) throws {
-        let bytes: Int = (records + [words]).reduce(0) { $0 + IndexDefinition.byteCount(of: $1) }
+        let bytes: Int = byteCount + IndexDefinition.byteCount(of: words)
         guard bytes <= SearchLimits.catalogBytes else {
             throw SearchError(
                 limit: "all definitions and aliases have at most \(SearchLimits.catalogBytes) bytes"

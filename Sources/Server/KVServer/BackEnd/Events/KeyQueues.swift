@@ -131,16 +131,15 @@ struct KeyQueues {
     }
 
     /// Looks up the consumer groups that an entry has used.
-    mutating func checkChangedGroups(of store: borrowing KVStore) {
+    mutating func check(_ groups: [ChangedGroup], in store: borrowing KVStore) {
         beginRound()
-        for group in exchange(&store.news.changedGroups, with: []) {
+        for group in groups {
             guard let name = group.name else {
                 check(group.stream, in: store)
                 continue
             }
             for queue in ofKey[group.stream]?.ofGroup[name] ?? [] { check(queue, in: store) }
         }
-        store.news.recordsGroups = awaitsGroups
     }
 
     /// Counts the pending entries that have become idle enough through the passing of time alone.

@@ -92,11 +92,9 @@ final class Watchers {
         Change.visit(changes.bytes) { change in
             guard active.count < watchers.count else { return }
             guard change.kind.isOfKey else { return activateAll() }
-            for prefix in prefixes.prefixes(of: change.key)
-            where !prefixes.clients(of: prefix).isEmpty && changedPrefixes.insert(prefix).inserted {
-                for id in prefixes.clients(of: prefix) {
-                    activate(watchers[position(ofClient: id)])
-                }
+            prefixes.forEachPrefix(of: change.key) { prefix, clients in
+                guard changedPrefixes.insert(prefix).inserted else { return }
+                for id in clients { activate(watchers[position(ofClient: id)]) }
             }
         }
     }

@@ -18,7 +18,13 @@ struct InfoLines {
 
     mutating func add(_ name: String, _ value: String) { add(name, suffix: "", value) }
 
-    mutating func add(_ name: String, _ value: some BinaryInteger) { add(name, String(value)) }
+    @inline(__always)
+    mutating func add(_ name: String, _ value: some BinaryInteger) {
+        append(name)
+        append(value < 0 ? ":-" : ":")
+        append(digitsOf: UInt64(truncatingIfNeeded: value.magnitude))
+        endLine()
+    }
 
     mutating func add(_ name: String, flag: Bool) { add(name, flag ? "1" : "0") }
 
@@ -61,6 +67,11 @@ struct InfoLines {
     private mutating func append(_ text: String) {
         var text: String = text
         text.withUTF8 { unsafe bytes.append(contentsOf: $0) }
+    }
+
+    private mutating func append(digitsOf number: UInt64) {
+        if number >= 10 { append(digitsOf: number / 10) }
+        bytes.append(UInt8(ascii: "0") + UInt8(number % 10))
     }
 
     private mutating func endLine() {

@@ -106,14 +106,21 @@ struct PrefixIndex {
     }
 
     /// The ids of the clients that have a prefix of the key.
-    func clients(matching key: [UInt8]) -> [UInt64] { prefixes(of: key).flatMap(clients(of:)) }
-
-    /// The prefixes of a key that a client may have.
-    func prefixes(of key: [UInt8]) -> [[UInt8]] {
-        lengths.prefix { $0.length <= key.count }.map { Array(key[..<$0.length]) }
+    func clients(matching key: [UInt8]) -> [UInt64] {
+        var all: [UInt64] = []
+        forEachPrefix(of: key) { all += $1 }
+        return all
     }
 
-    func clients(of prefix: [UInt8]) -> [UInt64] { clientsOfPrefix[prefix] ?? [] }
+    /// Calls `body` with each prefix of a key that clients have, and with their ids.
+    func forEachPrefix(of key: [UInt8], _ body: ([UInt8], [UInt64]) -> Void) {
+        var prefix: [UInt8] = []
+        for (length, _) in lengths {
+            guard length <= key.count else { return }
+            prefix += key[prefix.count..<length]
+            if let clients = clientsOfPrefix[prefix] { body(prefix, clients) }
+        }
+    }
 
     private mutating func countLength(_ length: Int, by change: Int) {
         let index = lengths.partitionPoint { $0.length < length }

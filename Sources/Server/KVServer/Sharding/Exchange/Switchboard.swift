@@ -62,10 +62,10 @@ final class Switchboard: Sendable {
     let definitions: Mutex<Definitions?> = Mutex(nil)
     /// The directory's subscriber counts.
     let subscribers: Mutex<SubscriberTable> = Mutex(SubscriberTable())
-    private let groups: Mutex<[GroupNumber: (inbox: Inbox<GroupMessage>, report: GroupReport)]> =
-        Mutex([:])
-    private let usersVersions: Mutex<[GroupNumber: UInt64]> = Mutex([:])
-    /// What the replicas that have stopped had counted. It is locked after ``groups``.
+    private let groups: Mutex<[GroupNumber: Inbox<GroupMessage>]> = Mutex([:])
+    /// Sorted by group, so that readers share the array instead of copying each report.
+    private let latestReports: Mutex<[GroupReport]> = Mutex([])
+    /// What the replicas that have stopped had counted. It is locked after ``latestReports``.
     private let stopped: Mutex<ReplicaCounters> = Mutex(ReplicaCounters())
 
     init(node: MemberID, frontEnds: [Inbox<FrontEndMessage>], agent: Inbox<AgentMessage>) {
@@ -78,42 +78,47 @@ final class Switchboard: Sendable {
     // MARK: Local replicas
 
     func register(_ inbox: Inbox<GroupMessage>, for group: GroupNumber) {
-        groups.withLock { $0[group] = (inbox, GroupReport(group: group)) }
+        groups.withLock { $0[group] = inbox }
+        latestReports.withLock { reports in
+            reports.removeAll { $0.group == group }
+            let position: Int = reports.partitionPoint { $0.group < group }
+            reports.insert(GroupReport(group: group), at: position)
+        }
     }
 
     /// Nothing is added to the group's inbox after this returns.
     func unregister(_ group: GroupNumber) {
-        usersVersions.withLock { $0[group] = nil }
-        groups.withLock { groups in
-            guard let report = groups.removeValue(forKey: group)?.report else { return }
+        groups.withLock { $0[group] = nil }
+        latestReports.withLock { reports in
+            guard let position = reports.firstIndex(where: { $0.group == group }) else { return }
+            let report: GroupReport = reports.remove(at: position)
             stopped.withLock { $0.add(report) }
         }
     }
 
-    /// The highest version of the users in ``reports``, without the cost of copying them.
+    /// The highest version of the users in ``reports``.
     var newestUsersVersion: UInt64 {
-        usersVersions.withLock { $0.values.max() ?? 0 }  // unordered: a maximum
-    }
-
-    func publish(_ report: GroupReport) {
-        usersVersions.withLock { $0[report.group] = report.users.version }
-        groups.withLock { $0[report.group]?.report = report }
-    }
-
-    /// Sorted by group.
-    var reports: [GroupReport] {
-        groups.withLock {
-            $0.values.map(\.report).sorted { $0.group < $1.group }  // unordered: sorted
+        latestReports.withLock { reports in
+            reports.indices.reduce(0) { max($0, reports[$1].users.version) }
         }
     }
 
+    func publish(_ report: GroupReport) {
+        latestReports.withLock { reports in
+            let position: Int = reports.partitionPoint { $0.group < report.group }
+            guard position < reports.count, reports[position].group == report.group else { return }
+            reports[position] = report
+        }
+    }
+
+    /// Sorted by group.
+    var reports: [GroupReport] { latestReports.withLock { $0 } }
+
     /// What the replicas of data groups have counted in this process. The sums do not fall when a replica stops.
     var counters: ReplicaCounters {
-        groups.withLock { groups in
+        latestReports.withLock { reports in
             var sum: ReplicaCounters = stopped.withLock { $0 }
-            for group in groups.keys.sorted() where group != .directory {
-                if let report = groups[group]?.report { sum.add(report) }
-            }
+            for report in reports where report.group != .directory { sum.add(report) }
             return sum
         }
     }
@@ -130,13 +135,13 @@ final class Switchboard: Sendable {
     /// - Returns: False if the group has no replica on this node.
     @discardableResult
     func tell(_ group: GroupNumber, _ message: GroupMessage, isUrgent: Bool = true) -> Bool {
-        groups.withLock { $0[group]?.inbox.add(message, isUrgent: isUrgent) != nil }
+        groups.withLock { $0[group]?.add(message, isUrgent: isUrgent) != nil }
     }
 
     func tellAllGroups(_ message: GroupMessage, isUrgent: Bool = true) {
         groups.withLock { groups in
             for group in groups.keys.sorted() {
-                groups[group]?.inbox.add(message, isUrgent: isUrgent)
+                groups[group]?.add(message, isUrgent: isUrgent)
             }
         }
     }
