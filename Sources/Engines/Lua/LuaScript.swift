@@ -10,6 +10,9 @@ public struct LuaScript: Sendable {
     public let flags: Flags?
     let program: Program
 
+    /// An estimate of the memory of the compiled program.
+    package var byteCount: Int { program.bytes }
+
     /// What a script promises or asks for in its first line.
     public struct Flags: OptionSet, Sendable {
         /// One bit for each flag.

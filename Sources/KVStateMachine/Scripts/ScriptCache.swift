@@ -50,6 +50,8 @@ struct ScriptCache: Sendable {
     private(set) var kept: KeptScripts = KeptScripts()
     /// The ``kept`` scripts that this member has compiled, by name. It is not part of the state, and only looked up.
     private var keptPrograms: [String: LuaScript] = [:]
+    /// The memory of the `keptPrograms`.
+    private(set) var keptProgramBytes: Int = 0
     /// False until a script is added under ``StoreFeature/keptScripts``. Earlier versions did not record which command
     /// had sent a script, so all of their scripts count as kept.
     private var tracksOrigins: Bool = false
@@ -88,7 +90,10 @@ struct ScriptCache: Sendable {
     /// Keeps a script with its program, unless another text is kept under its name.
     mutating func keep(_ script: LuaScript, text: [UInt8]) {
         keep(text, named: script.digest)
-        if kept.text(named: script.digest) == text { keptPrograms[script.digest] = script }
+        guard kept.text(named: script.digest) == text,
+            keptPrograms.updateValue(script, forKey: script.digest) == nil
+        else { return }
+        keptProgramBytes += script.byteCount
     }
 
     mutating func keep(_ text: [UInt8], named name: String) {

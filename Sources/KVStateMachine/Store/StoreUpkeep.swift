@@ -55,6 +55,7 @@ extension KVStore {
 
     /// The size in bytes of the cached scripts, and how many this process has evicted from the cache.
     package var scriptFigures: (bytes: Int, evicted: Int) {
-        (scripting.scripts.size + scripting.scripts.kept.byteCount, scripting.scripts.evictedCount)
+        let kept: Int = scripting.scripts.kept.byteCount + scripting.scripts.keptProgramBytes
+        return (scripting.scripts.size + kept, scripting.scripts.evictedCount)
     }
 }

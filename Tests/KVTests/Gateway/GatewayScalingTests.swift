@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import SwiftRaftLua
+import SwiftRaftSearch
 import Testing
 
 @testable import KVServer

@@ -43,6 +43,8 @@ import Testing
         let restored: StoreBench = try StoreBench(restoring: kv.captured)
         #expect(restored.captured == kv.captured)
         // Only the restored store has to compile the script.
+        let sizes: [Int] = [kv, restored].map { $0.store.scriptFigures.bytes }
+        #expect(sizes[0] > sizes[1])
         for bench in [kv, restored] {
             #expect(try run(named: "return 1", on: bench) == .integer(1))
         }

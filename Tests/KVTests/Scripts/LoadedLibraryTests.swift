@@ -92,7 +92,8 @@ import Testing
             """
         try bench.run("FUNCTION LOAD", text.bytes)
         let sizes: [Int] = try [0, 1500].map { count in
-            #expect(try bench.run("FCALL f 0 \(count)") == .null)
+            let reply: KVReply = try bench.run("FCALL f 0 \(count)")
+            #expect(reply == .null)
             return bench.store.scripting.machine?.lua.libraries.byteCount ?? 0
         }
         #expect(sizes[0] > 64 << 10 && sizes[0] < 128 << 10)
