@@ -74,9 +74,8 @@ struct SortedUsers: Sendable {
             next += 1
             guard similar !== page else { continue }
             assert(WorkProbe.note(visits: page.users.count))
-            let kept: [ObjectIdentifier] = similar.users.map { ObjectIdentifier($0) }
-            replaced += page.users.filter {
-                !kept.contains(ObjectIdentifier($0)) && new[$0.name] !== $0
+            replaced += page.users.filter { user in
+                !similar.users.contains { $0 === user } && new[user.name] !== user
             }
         }
         return replaced

@@ -48,7 +48,7 @@ final class SearchIndexes: WriteObserver {
     /// The indexes and successors that may have work. The others are never searched for any.
     private var active: [MaintainedIndex] = []
     /// The elements of `indexes`. Only looked up.
-    private var byDefinition: [ObjectIdentifier: MaintainedIndex] = [:]
+    private var byName: [[UInt8]: MaintainedIndex] = [:]
     /// The rules by which all indexes are built or being built; nil if a rollback may have brought others back.
     private var followedRules: SearchRules?
     private var discarded: [MaintainedIndex] = []
@@ -56,7 +56,7 @@ final class SearchIndexes: WriteObserver {
     private var saved: (catalog: IndexCatalog, indexes: [MaintainedIndex])?
 
     func index(of definition: IndexDefinition) -> MaintainedIndex? {
-        byDefinition[ObjectIdentifier(definition)]
+        byName[definition.name].flatMap { $0.contents.definition === definition ? $0 : nil }
     }
 
     /// The catalog's contribution to the state hash; 0 if it is empty.
@@ -124,7 +124,7 @@ final class SearchIndexes: WriteObserver {
     private func append(_ index: MaintainedIndex) {
         assert(WorkProbe.note(visits: 1))
         indexes.append(index)
-        byDefinition[ObjectIdentifier(index.contents.definition)] = index
+        byName[index.contents.definition.name] = index
         byteCount += index.contents.byteCount
         (index.isKept, index.isSuccessor) = (true, false)
         activate(index)
@@ -138,7 +138,7 @@ final class SearchIndexes: WriteObserver {
         if let position = indexes.lastIndex(where: { $0 === index }) {
             indexes.remove(at: position)
         }
-        byDefinition[ObjectIdentifier(index.contents.definition)] = nil
+        byName[index.contents.definition.name] = nil
         byteCount -= index.contents.byteCount
         for case let part? in [index, index.successor] {
             (part.isKept, part.isActive) = (false, false)
@@ -184,7 +184,7 @@ final class SearchIndexes: WriteObserver {
     private func replaceIndexes(by new: [MaintainedIndex]) {
         let old: [MaintainedIndex] = indexes + successors
         for index in old { (index.isKept, index.isActive) = (false, false) }
-        (indexes, successors, active, byDefinition, byteCount) = ([], [], [], [:], 0)
+        (indexes, successors, active, byName, byteCount) = ([], [], [], [:], 0)
         for index in new { append(index) }
         queries.close { !$0.index.isKept }
         discarded = (discarded + old).filter { !$0.isKept }

@@ -70,13 +70,16 @@ import Testing
             #expect(waiter.answer.contains(line.contains("DESTROY") ? "NOGROUP" : "1-1"))
         }
 
-        @Test func `a group is woken although its entry has used too many groups to list`() {
+        @Test func `a group is woken although its entry has used too many groups to list`() throws {
             let harness = GatewayHarness()
+            let versions = Versions(machine: KVStore.machineVersions.upperBound)
+            try harness.node.applier.begin(at: Origin(members: [], versions: versions))
             let (client, waiter) = (harness.connect(), harness.connect())
             _ = client.call("XADD s 1-1 f v", "XGROUP CREATE s g $")
             #expect(waiter.call("XREADGROUP GROUP g c BLOCK 0 STREAMS s >") == "")
-            let ack = "redis.call('XACK','s',('n'):rep(400000),'1-1');"
-            _ = client.call("EVAL \(ack + ack + ack)redis.call('XGROUP','SETID','s','g','0') 0")
+            let ack = "redis.call([[XACK]],[[s]],([[n]]):rep(400000),[[1-1]]);"
+            let rewind = "return(redis.call([[XGROUP]],[[SETID]],[[s]],[[g]],0))"
+            #expect(client.call("EVAL \(ack + ack + ack + rewind) 0") == "+OK")
             #expect(waiter.answer.contains("1-1"))
         }
 

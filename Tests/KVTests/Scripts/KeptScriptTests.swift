@@ -29,7 +29,7 @@ import Testing
         }
         #expect(try run(named: "return 100").text?.hasPrefix("NOSCRIPT") == true)
         let count: Int = kv.store.scriptCount
-        #expect(count == 5)
+        #expect(count == 5 + 2)
         try kv.run("SCRIPT FLUSH")
         #expect(try run(named: "return 1").text?.hasPrefix("NOSCRIPT") == true)
     }

@@ -191,14 +191,8 @@ final class BlockedClients {
         if isReplaced { checkAllKeys(of: store) }
     }
 
-    /// Looks up those of an entry's consumer groups that clients wait for.
     func checkGroups(of store: borrowing KVStore) {
-        if let groups = exchange(&store.news.changedGroups, with: ChangedGroups()).all {
-            queues.check(groups, in: store)
-        } else {
-            checkAllKeys(of: store)
-        }
-        store.news.recordsGroups = queues.awaitsGroups
+        if !queues.checkChangedGroups(of: store) { checkAllKeys(of: store) }
     }
 
     /// Looks up all keys that clients wait for, because any of them may have changed.

@@ -131,15 +131,19 @@ struct KeyQueues {
     }
 
     /// Looks up the consumer groups that an entry has used.
-    mutating func check(_ groups: [ChangedGroup], in store: borrowing KVStore) {
+    /// - Returns: False if they were too many to list, so that any key may have changed.
+    mutating func checkChangedGroups(of store: borrowing KVStore) -> Bool {
+        let groups: [ChangedGroup]? = exchange(&store.news.changedGroups, with: ChangedGroups()).all
         beginRound()
-        for group in groups {
+        for group in groups ?? [] {
             guard let name = group.name else {
                 check(group.stream, in: store)
                 continue
             }
             for queue in ofKey[group.stream]?.ofGroup[name] ?? [] { check(queue, in: store) }
         }
+        store.news.recordsGroups = awaitsGroups
+        return groups != nil
     }
 
     /// Counts the pending entries that have become idle enough through the passing of time alone.
