@@ -201,7 +201,6 @@ enum AdminRequest {
     case time
     /// Replies with `OK`, which shows that the back end has the connection's earlier notices.
     case confirmNotices
-    case info(InfoSections, ClientView)
     case stateHash, stateAge
     case role(ClientView)
     case clusterInfo, nodeID
