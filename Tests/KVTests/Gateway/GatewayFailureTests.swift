@@ -69,14 +69,13 @@ import Testing
         (.stopped, "-CLUSTERDOWN this member is shutting down: use another member; not executed"),
     ]) func `a read that can't be confirmed was not executed`(error: ReadError, reply: String) {
         let client = harness.connect()
-        // The round on local state for `INFO` fails like the other.
-        for line in ["GET k", "INFO raft"] {
-            client.ask(line)
-            harness.turn()
-            harness.fail(error)
-            harness.turn()
-            #expect(client.answer == reply)
-        }
+        client.ask("GET k", "INFO raft")
+        harness.turn()
+        // The round on local state is taken first, and fails like the other.
+        harness.fail(error)
+        harness.fail(error)
+        harness.turn()
+        #expect(client.answer == "\(reply)|\(reply)")
     }
 
     @Test func `a failed read lets the write behind it begin`() {

@@ -13,13 +13,12 @@ enum Inquiry {
     /// `CLIENT LIST` for this member.
     case clients(ClientSurvey)
     case idleTime(DatabaseKey)
-    case info(InfoSections, ClientView)
 
     /// True if it reads the replicated state.
     var readsStore: Bool {
         switch self {
         case .users, .functions: true
-        case .leader, .durability, .clients, .idleTime, .info: false
+        case .leader, .durability, .clients, .idleTime: false
         }
     }
 }

@@ -201,6 +201,7 @@ enum AdminRequest {
     case time
     /// Replies with `OK`, which shows that the back end has the connection's earlier notices.
     case confirmNotices
+    case info(InfoSections, ClientView)
     case stateHash, stateAge
     case role(ClientView)
     case clusterInfo, nodeID

@@ -47,12 +47,13 @@ final class AdminRequests {
         cluster = ClusterRequests(member: member)
         inquiries = Inquiries(
             member: member, memory: memory, reads: reads, waits: operations.waits, control: control,
-            idleTimes: idleTimes, info: info)
+            idleTimes: idleTimes)
     }
 
     func start(_ request: AdminRequest, _ ticket: Ticket) {
         switch request {
         case .time: ticket.answer(words: MicrosecondClock.words(of: clock.takeReading()))
+        case .info(let sections, let view): describe(sections, for: view, ticket)
         case .confirmNotices: ticket.answerOK()
         case .stateHash: findStateHash(ticket)
         case .stateAge: cluster.findStateAge(ticket)
@@ -141,6 +142,39 @@ final class AdminRequests {
     ) {
         member.diagnostics.count(refusal)
         refusals.add(refusal, context, user, client, at: member.now)
+    }
+
+    private func describe(_ sections: InfoSections, for view: ClientView, _ ticket: Ticket) {
+        guard let calls = member.groups?.calls, calls.table?.supportsDatabases == true,
+            sections.all.contains(.keyspace)
+        else {
+            return describe(sections, with: info, for: view, ticket)
+        }
+        KeyspaceSurvey(calls: calls, coversAllGroups: view.seesAllKeys).run { [weak self] lines in
+            guard let self, ticket.client.isOpen else { return }
+            var info: InfoReport = info
+            info.surveyedKeyspace = lines
+            describe(sections, with: info, for: view, ticket)
+        }
+    }
+
+    private func describe(
+        _ sections: InfoSections, with info: InfoReport, for view: ClientView, _ ticket: Ticket
+    ) {
+        let answer: (borrowing KVStore) -> Void = { store in
+            let text = info.text(sections, of: store, for: view)
+            ticket.answer { $0.verbatim(text, to: &$1) }
+        }
+        // A read would wait for the entry that is being applied.
+        if member.isDegraded { return member.node.withStore(answer) }
+        reads.addLocal(for: ticket.client, needsStatus: true, run: answer) { [member] error in
+            // A member that is loading its data takes no reads, but can describe itself.
+            if member.view.isServing {
+                ticket.refuse(error.replyText)
+            } else {
+                member.node.withStore(answer)
+            }
+        }
     }
 
     private func findStateHash(_ ticket: Ticket) {

@@ -14,7 +14,6 @@ struct Inquiries {
     let waits: DurabilityWaits
     let control: ClientControl
     let idleTimes: IdleTimes
-    let info: InfoReport
 
     /// Answers the request, or has its client scheduled when the answer is known.
     func answer(_ shared: SharedInquiry, _ ticket: Ticket) -> Step {
@@ -80,42 +79,6 @@ struct Inquiries {
                 completion(.buffer(writer.encode { $0.verbatim(text, to: &$1) }))
             }
         case .idleTime(let key): idleTimes.find(for: key, completion: output)
-        case .info(let sections, let view):
-            surveyKeyspace(sections, for: view) { report in
-                readLocalState(for: ticket.client, fail: completion) { store in
-                    let text: String = report.text(sections, of: store, for: view)
-                    completion(.buffer(writer.encode { $0.verbatim(text, to: &$1) }))
-                }
-            }
-        }
-    }
-
-    /// Calls back with a report that has the keys of all groups, if `INFO` shows them.
-    private func surveyKeyspace(
-        _ sections: InfoSections, for view: ClientView, _ completion: @escaping (InfoReport) -> Void
-    ) {
-        guard let calls = member.groups?.calls, calls.table?.supportsDatabases == true,
-            sections.all.contains(.keyspace)
-        else { return completion(info) }
-        KeyspaceSurvey(calls: calls, coversAllGroups: view.seesAllKeys).run { lines in
-            var report: InfoReport = info
-            report.surveyedKeyspace = lines
-            completion(report)
-        }
-    }
-
-    /// Runs a closure on the store, with a fresh status if the member can get one.
-    private func readLocalState(
-        for client: Client, fail: @escaping (Reply) -> Void,
-        _ body: @escaping (borrowing KVStore) -> Void
-    ) {
-        guard client.isOpen else { return }
-        // A read would wait for the entry that is being applied.
-        if member.isDegraded { return member.node.withStore(body) }
-        reads.addLocal(for: client, needsStatus: true, run: body) { [member] error in
-            // A member that is loading its data takes no reads, but can describe itself.
-            guard member.view.isServing else { return member.node.withStore(body) }
-            fail(.refused(Array(error.replyText.utf8)))
         }
     }
 }
