@@ -189,6 +189,14 @@ import Testing
         }
     }
 
+    @Test(arguments: ["ROLE", "CLIENT LIST"])
+    func `keep the writes behind them when the client hangs up`(line: String) {
+        send(["SET a 1", line, "SET b 2", line, "SET c 3"])
+        client.hangUp()
+        harness.run()
+        #expect(harness.connect().call("MGET a b c") == "*3|$1|1|$1|2|$1|3")
+    }
+
     @Test func `let no other command join a change of subscriptions`() {
         _ = client.call("HELLO 3")
         let answer: String = run(["SUBSCRIBE a", "SUBSCRIBE b", "UNSUBSCRIBE a", "PUBLISH b x"])

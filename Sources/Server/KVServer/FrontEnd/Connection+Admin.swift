@@ -11,8 +11,9 @@ extension Connection {
     ///
     /// It follows the replies to all other kinds of requests. So it sees their effects and their statistics, and its
     /// reply does not wait for theirs in memory that the back end cannot see.
-    var mayBatch: Bool {
-        replies.awaitsOnlyBatched && limitedOutputBytes < context.options.assuredBytes
+    func admitsBatched() -> Bool {
+        input.hasBatched = true
+        return replies.awaitsOnlyBatched && limitedOutputBytes < context.options.assuredBytes
     }
 
     /// Sends an admin request that may finish at any time. A connection has one at a time.
@@ -30,13 +31,13 @@ extension Connection {
     /// Sends an admin request that the back end answers as soon as it starts, and on which the front end's handling of
     /// later commands does not depend. Any number of them travel in one batch, and the back end keeps their order.
     func batch(_ request: AdminRequest, _ arguments: RequestArguments) -> Step {
-        guard mayBatch else { return .wait }
+        guard admitsBatched() else { return .wait }
         return send(batched: .batched(request), from: write(arguments), request.byteCount)
     }
 
     /// Sends an inquiry in the same way.
     func inquire(_ inquiry: @autoclosure () -> Inquiry, _ arguments: RequestArguments) -> Step {
-        guard mayBatch else { return .wait }
+        guard admitsBatched() else { return .wait }
         let start: Int = write(arguments)
         let shared: SharedInquiry =
             context.outbox.inquiry(repeatedFrom: start, on: id.index, after: replies.lastNumber)

@@ -327,20 +327,28 @@ final class Connection {
         }
     }
 
-    /// Keeps a connection whose socket is broken while it has writes that only sharding has held back.
+    /// Keeps a connection whose socket is broken while it may have writes that only kvd has held back.
     /// - Returns: False if it can be removed now.
     func linger() -> Bool {
         guard socket.lingersUntil == nil else { return true }
-        guard let router, !socket.isEvicted,
-            router.unsent.contains(where: { $0.isWrite && !$0.isWaiting })
-                || input.isStalled && !isBlocked
-                    && (router.hasDirectoryCommand || router.scripts.isPending)
-        else { return false }
+        guard !socket.isEvicted, waitsForBatchedCommand || waitsForRouting else { return false }
         (socket.lingersUntil, input.hasEnded) = (context.now + 10_000, true)
         overflow.take()?.release()
         closeIfInputIsExhausted()
         scheduleFlush()
         return true
+    }
+
+    private var waitsForBatchedCommand: Bool {
+        input.hasBatched && !isBlocked
+            && (input.isStalled || replies.owesAdminReply && replies.logCommandCount > 0)
+    }
+
+    private var waitsForRouting: Bool {
+        guard let router else { return false }
+        return router.unsent.contains { $0.isWrite && !$0.isWaiting }
+            || input.isStalled && !isBlocked
+                && (router.hasDirectoryCommand || router.scripts.isPending)
     }
 
     /// Closes the connection in the next flush, and drops its replies.

@@ -57,7 +57,7 @@ enum TrackingCommands {
             return connection.send(
                 .track(settings), byteCount: settings.byteCount, then: .track(settings))
         }
-        guard connection.mayBatch else { return .wait }
+        guard connection.admitsBatched() else { return .wait }
         // The keys of later reads travel as notices, which would overtake a request that waits.
         connection.log(.tracking(.started(settings)), byteCount: settings.byteCount)
         connection.startTracking(settings)

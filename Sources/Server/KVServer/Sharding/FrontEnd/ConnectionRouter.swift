@@ -138,7 +138,7 @@ final class ConnectionRouter {
         }
         if case .keys = routed.target { routed.findSlots(in: connection.context.view.routing) }
         if routed.isLong { longReplies.latest = routed.reply }
-        if backlog.isEmpty, operation == nil, !planner.expectsPipeline,
+        if backlog.isEmpty, operation == nil, !planner.expectsPipeline || routed.isWaiting,
             mayFollowThoseInFlight(routed), placer.isPlaceable(routed)
         {
             return placer.place(routed)
