@@ -254,10 +254,20 @@ def hanging_group(_: Sharded) -> None:
         expect(len(unsent) >= 8, f"too many commands were sent to the hanging group: {replies}")
 
 
+def half_closed_connection(cluster: Sharded) -> None:
+    """A blocking pop behind a pipeline gets its element although the client has ended its input."""
+    keys = key_per_group(cluster, "ended")
+    with cluster.proxy() as proxy:
+        send(proxy, [*[f"RPUSH {key} x" for key in keys] * 2, f"BLPOP {keys[0]} 1"])
+        proxy.socket.shutdown(socket.SHUT_WR)
+        replies = [proxy.receive() for _ in range(2 * len(keys) + 1)]
+    expect_equal(replies[-1], [keys[0].encode(), b"x"], "the reply to BLPOP")
+
+
 def body(options: argparse.Namespace) -> None:
     checks = [own_errors, long_replies, order, stale_reads, closed_connection, shared_entries]
     checks += [repeated_pipelines, new_scripts, common_keys, own_slots, divided_by_move]
-    checks += [key_order, hanging_group]
+    checks += [half_closed_connection, key_order, hanging_group]
     with Sharded(3, 4, election_timeout=3000) as cluster:
         run_checks(select_checks(checks, options.names), cluster.start())
 
