@@ -40,6 +40,10 @@ MUST_WAIT = {
     "each is a synced log entry, which Valkey keeps only in memory": (
         "acl|deluser acl|setuser publish script|load spublish"
     ),
+    "every script is a synced log entry, but Valkey syncs only those that write": (
+        "eval_ro evalsha_ro fcall_ro"
+    ),
+    "the reply waits until a snapshot or the log is on the disk": "save waitaof",
     "the reply normally waits until the log has the subscription": (
         "psubscribe punsubscribe ssubscribe subscribe sunsubscribe unsubscribe"
     ),

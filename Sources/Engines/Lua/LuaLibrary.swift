@@ -111,15 +111,12 @@ public struct LuaLibrary: Sendable {
 
     fileprivate static func name(_ bytes: [UInt8], of kind: String) throws(LuaSyntaxError) -> String
     {
-        let name = String(decoding: bytes, as: UTF8.self)
-        guard !name.isEmpty,
-            name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_") })
-        else {
+        guard !bytes.isEmpty, bytes.allSatisfy({ ASCII.isLetter($0) || ASCII.isDigit($0) }) else {
             throw LuaSyntaxError(
                 "\(kind) names can only contain letters, numbers, or underscores(_) and must be at least one character long"
             )
         }
-        return name
+        return String(decoding: bytes, as: UTF8.self)
     }
 
     private static func registered(on machine: inout LuaMachine) throws(LuaSyntaxError)

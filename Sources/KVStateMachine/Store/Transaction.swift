@@ -50,10 +50,15 @@ package struct Transaction: Sendable {
         _ key: UnsafeRawBufferPointer, in database: UInt8, revision: UInt64
     ) {
         precondition(count == 0, "a key is watched after \(count) commands")
-        items.write(UInt32(CommandCall.watchBytes + key.count))
-        items.write(UInt16(database) << CommandID.numberBits)
-        items.write(revision)
-        unsafe items.write(raw: key)
+        unsafe items.write(upTo: 14 + key.count) { free in
+            let length: UInt32 = UInt32(CommandCall.watchBytes + key.count)
+            let id: UInt16 = UInt16(database) << CommandID.numberBits
+            unsafe free.storeBytes(of: length.littleEndian, as: UInt32.self)
+            unsafe free.storeBytes(of: id.littleEndian, toByteOffset: 4, as: UInt16.self)
+            unsafe free.storeBytes(of: revision.littleEndian, toByteOffset: 6, as: UInt64.self)
+            unsafe UnsafeMutableRawBufferPointer(rebasing: free[14...]).copyMemory(from: key)
+            return 14 + key.count
+        }
     }
 
     /// Adds a command.

@@ -12,6 +12,7 @@ struct Compiler {
 
     // The function at work.
     var code = FunctionCode()
+    /// The places of the constants after the first eight.
     private var constants: [FunctionCode.Constant: Int] = [:]
     private var registers: [Int: Int] = [:]
     /// Indexes into `code.locals` of the variables in scope. Their registers rise.
@@ -151,8 +152,12 @@ struct Compiler {
 
     /// The place of a constant.
     mutating func constant(_ constant: FunctionCode.Constant) -> Int {
-        if let known = constants[constant] { return known }
-        constants[constant] = code.constants.count
+        // Most functions have few constants, and comparing with those is faster than hashing.
+        if let known = code.constants.prefix(8).firstIndex(of: constant) { return known }
+        if code.constants.count >= 8 {
+            if let known = constants[constant] { return known }
+            constants[constant] = code.constants.count
+        }
         code.constants.append(constant)
         return code.constants.count - 1
     }

@@ -10,13 +10,15 @@ struct Lexer {
     private var start = 0
     private(set) var line = 1
 
-    private static let keywords = Dictionary(
-        uniqueKeysWithValues: Keyword.allCases.map { (Array($0.rawValue.utf8), $0) })
+    /// The keywords, each with its letters in one integer. None has more than eight.
+    private static let keywords: [(letters: UInt64, keyword: Keyword)] = Keyword.allCases.map {
+        ($0.rawValue.utf8.reduce(0) { $0 << 8 | UInt64($1) }, $0)
+    }
 
-    private static let symbols = Dictionary(
-        uniqueKeysWithValues: Symbol.allCases.filter { $0.rawValue.utf8.count == 1 }.map {
-            ($0.rawValue.utf8.first ?? 0, $0)
-        })
+    /// The symbols of one character, indexed by that byte.
+    private static let symbols: [Symbol?] = (0...UInt8.max).map {
+        Symbol(rawValue: String(Unicode.Scalar($0)))
+    }
 
     init(_ source: Source, in dialect: Dialect) {
         text = source.text
@@ -84,7 +86,7 @@ struct Lexer {
             guard take("=") else { throw faultHere("unexpected symbol") }
             return .symbol(.unequal)
         case _:
-            guard let symbol = Self.symbols[byte] else { throw faultHere("unexpected symbol") }
+            guard let symbol = Self.symbols[Int(byte)] else { throw faultHere("unexpected symbol") }
             return .symbol(symbol)
         }
     }
@@ -115,9 +117,16 @@ struct Lexer {
     }
 
     private mutating func word() -> Token {
-        while let byte, ASCII.isLetter(byte) || ASCII.isDigit(byte) { position += 1 }
-        let word = Array(text[start..<position])
-        return Self.keywords[word].map(Token.keyword) ?? .name(word)
+        var letters: UInt64 = 0
+        while let byte, ASCII.isLetter(byte) || ASCII.isDigit(byte) {
+            letters = letters << 8 | UInt64(byte)
+            position += 1
+        }
+        if position - start <= 8, let known = Self.keywords.first(where: { $0.letters == letters })
+        {
+            return .keyword(known.keyword)
+        }
+        return .name(Array(text[start..<position]))
     }
 
     private mutating func number() throws(SyntaxFault) -> Token {
@@ -146,7 +155,11 @@ struct Lexer {
     // MARK: Strings
 
     private mutating func quoted(_ quote: UInt8) throws(SyntaxFault) -> [UInt8] {
-        var bytes: [UInt8] = []
+        let first: Int = position
+        while let byte, byte != quote, byte != ASCII.backslash, byte != ASCII.lineFeed {
+            position += 1
+        }
+        var bytes: [UInt8] = Array(text[first..<position])
         while let byte, byte != ASCII.lineFeed {
             position += 1
             if byte == quote { return bytes }

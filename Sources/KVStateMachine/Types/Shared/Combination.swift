@@ -43,6 +43,21 @@ struct Combination {
                 weight * (elements.type == .sortedSet && usesScores ? element.score : 1))
         }
 
+        /// A member's weighted score, if the input has that member.
+        /// - Returns: NaN for infinity times 0.
+        @inline(__always)
+        fileprivate func score(of key: ElementKey, _ cursor: inout MemberCursor) -> Double? {
+            if elements.type == .set {
+                return cursor.find(key, in: elements) == nil ? nil : Aggregate.number(weight)
+            }
+            guard elements.secondary != nil else {
+                return elements.score(of: key.name).map { usesScores ? weight * $0 : weight }
+            }
+            return cursor.find(key, in: elements.byHash ?? elements).map {
+                usesScores ? weight * $0.score : weight
+            }
+        }
+
         /// About how many steps it takes to look up each of its members once.
         fileprivate var steps: Int { count + elements.byteCount / Semantics.bytesPerStep }
     }
@@ -170,15 +185,17 @@ struct Combination {
         var cursors: Cursors = Cursors(repeating: MemberCursor())
         while source < (method == .filter ? 1 : inputs.count) {
             let input = inputs[source]
+            // Copying it for each member would take as long as the lookup.
+            let second: Input = inputs[min(1, inputs.count - 1)]
             // In the order of their hashes, each lookup in another input continues from the previous one.
             let isByHash: Bool = method == .filter && semantics.has(.revisedSteps)
             let members: Elements = (isByHash ? input.elements.byHash : nil) ?? input.elements
             let isHashed: Bool = members.type.layout != .scores
             if isTrial { members.require(place..<place + steps + 1, from: .first, steps: steps) }
             members.visit(place..<Int.max) { member in
-                guard steps > 0, !isFull, take(member, isHashed, of: input, &cursors, &steps) else {
-                    return false
-                }
+                guard steps > 0, !isFull,
+                    take(member, isHashed, of: input, second, &cursors, &steps)
+                else { return false }
                 (place, probe) = (place + 1, 1)
                 return true
             }
@@ -196,24 +213,27 @@ struct Combination {
     /// - Parameter isHashed: Whether the element stores the hash of its name.
     /// - Returns: False if the steps ran out before the member was done.
     private mutating func take(
-        _ member: Element, _ isHashed: Bool, of input: Input, _ cursors: inout Cursors,
-        _ steps: inout Int
+        _ member: Element, _ isHashed: Bool, of input: Input, _ second: Input,
+        _ cursors: inout Cursors, _ steps: inout Int
     ) -> Bool {
         let name = member.name
         let price = semantics.lacks(.boundedWork) ? 0 : 1 + semantics.steps(forBytes: name.count)
         if semantics.lacks(.boundedWork) {
             steps -= result.type == .set && method == .merge ? 1 : inputs.count
         }
-        if probe == 1 { score = input.score(of: member) }
+        if probe == 1, tally == nil { score = input.score(of: member) }
         while method == .filter, probe < inputs.count {
             guard steps > 0 || semantics.lacks(.boundedWork) else { return false }
             steps -= price
             let slot: Int = min(probe, cursors.count) - 1
             if probe >= cursors.count { cursors[slot] = MemberCursor() }
             let key: ElementKey = isHashed ? ElementKey(hashed: member) : ElementKey(name)
-            let other: Double? = self.score(of: key, in: probe, &cursors[slot])
+            let other: Double? =
+                probe == 1
+                ? second.score(of: key, &cursors[slot])
+                : inputs[probe].score(of: key, &cursors[slot])
             guard (other != nil) == (operation == .intersection) else { return true }
-            if let other {
+            if let other, tally == nil {
                 score = aggregate.combine(
                     score, semantics.has(.redis8Replies) ? other : Aggregate.number(other))
             }
@@ -228,22 +248,6 @@ struct Combination {
             changeScore(of: name)
         }
         return true
-    }
-
-    /// A member's weighted score in an input. It does not copy the input, which would take as long as the lookup.
-    /// - Returns: NaN for infinity times 0.
-    @inline(__always)
-    private func score(of key: ElementKey, in index: Int, _ cursor: inout MemberCursor) -> Double? {
-        let weight: Double = inputs[index].weight
-        if inputs[index].elements.type == .set {
-            let found: Element? = cursor.find(key, in: inputs[index].elements)
-            return found == nil ? nil : Aggregate.number(weight)
-        }
-        let found: Double? =
-            inputs[index].elements.secondary == nil
-            ? inputs[index].elements.score(of: key.name)
-            : cursor.find(key, in: inputs[index].elements.byHash ?? inputs[index].elements)?.score
-        return found.map { inputs[index].usesScores ? weight * $0 : weight }
     }
 
     /// Adds a member to a result that is a set, or removes it.

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Raft
+
 /// Collects the text of `INFO` or of one of its sections, or that of `CLUSTER INFO`.
 ///
 /// Some tools, such as collectd, take the first place where a name occurs. So a field comes before those whose names
@@ -7,23 +9,20 @@
 struct InfoLines {
     typealias Fields = [(name: String, value: String)]
 
-    private(set) var bytes: [UInt8] = []
+    private var writer: ByteWriter = ByteWriter()
 
     init(_ fields: Fields = []) {
-        bytes.reserveCapacity(960)
+        writer.bytes.reserveCapacity(960)
         add(fields)
     }
 
-    var text: String { String(decoding: bytes, as: UTF8.self) }
+    var text: String { String(decoding: writer.bytes, as: UTF8.self) }
 
     mutating func add(_ name: String, _ value: String) { add(name, suffix: "", value) }
 
     @inline(__always)
     mutating func add(_ name: String, _ value: some BinaryInteger) {
-        append(name)
-        append(value < 0 ? ":-" : ":")
-        append(digitsOf: UInt64(truncatingIfNeeded: value.magnitude))
-        endLine()
+        add(name, isNegative: value < 0, magnitude: UInt64(truncatingIfNeeded: value.magnitude))
     }
 
     mutating func add(_ name: String, flag: Bool) { add(name, flag ? "1" : "0") }
@@ -31,10 +30,10 @@ struct InfoLines {
     mutating func add(_ fields: Fields) { for (name, value) in fields { add(name, value) } }
 
     mutating func addSection(_ title: String, _ lines: InfoLines) {
-        append(bytes.isEmpty ? "# " : "\r\n# ")
-        append(title)
-        endLine()
-        bytes += lines.bytes
+        writer.bytes += (writer.bytes.isEmpty ? "# " : "\r\n# ").utf8
+        writer.bytes += title.utf8
+        writer.bytes += "\r\n".utf8
+        writer.bytes += lines.writer.bytes
     }
 
     /// Adds a size, and the same in readable form.
@@ -57,25 +56,58 @@ struct InfoLines {
     mutating func addZeros(_ names: String...) { for name in names { add(name, "0") } }
 
     private mutating func add(_ name: String, suffix: String, _ value: String) {
-        append(name)
-        if !suffix.isEmpty { append(suffix) }
-        bytes.append(UInt8(ascii: ":"))
-        append(value)
-        endLine()
+        let count: Int = name.utf8.count + suffix.utf8.count + value.utf8.count + 3
+        unsafe addLine(upTo: count) { line in
+            var end: Int = unsafe Self.copy(name, to: line, at: 0)
+            if !suffix.isEmpty { end = unsafe Self.copy(suffix, to: line, at: end) }
+            unsafe line[end] = UInt8(ascii: ":")
+            return unsafe Self.copy(value, to: line, at: end + 1)
+        }
     }
 
-    private mutating func append(_ text: String) {
+    private mutating func add(_ name: String, isNegative: Bool, magnitude: UInt64) {
+        unsafe addLine(upTo: name.utf8.count + 24) { line in
+            var start: Int = unsafe Self.copy(name, to: line, at: 0) + 1
+            unsafe line[start - 1] = UInt8(ascii: ":")
+            if isNegative {
+                unsafe line[start] = UInt8(ascii: "-")
+                start += 1
+            }
+            var (end, rest): (Int, UInt64) = (start, magnitude)
+            repeat {
+                unsafe line[end] = UInt8(ascii: "0") + UInt8(rest % 10)
+                end += 1
+                rest /= 10
+            } while rest > 0
+            var digits: UnsafeMutableRawBufferPointer = unsafe .init(rebasing: line[start..<end])
+            unsafe digits.reverse()
+            return end
+        }
+    }
+
+    /// Grows the array once for a whole line, because that takes longer than copying its text.
+    /// - Parameter write: Writes the line without its last two bytes, and returns that length.
+    @inline(__always)
+    private mutating func addLine(upTo count: Int, _ write: (UnsafeMutableRawBufferPointer) -> Int)
+    {
+        unsafe writer.write(upTo: count) { line in
+            let end: Int = unsafe write(line)
+            unsafe line[end] = UInt8(ascii: "\r")
+            unsafe line[end + 1] = UInt8(ascii: "\n")
+            return end + 2
+        }
+    }
+
+    /// Returns the offset after the text.
+    @inline(__always)
+    private static func copy(_ text: String, to line: UnsafeMutableRawBufferPointer, at start: Int)
+        -> Int
+    {
         var text: String = text
-        text.withUTF8 { unsafe bytes.append(contentsOf: $0) }
-    }
-
-    private mutating func append(digitsOf number: UInt64) {
-        if number >= 10 { append(digitsOf: number / 10) }
-        bytes.append(UInt8(ascii: "0") + UInt8(number % 10))
-    }
-
-    private mutating func endLine() {
-        bytes.append(UInt8(ascii: "\r"))
-        bytes.append(UInt8(ascii: "\n"))
+        return text.withUTF8 {
+            unsafe UnsafeMutableRawBufferPointer(rebasing: line[start...]).copyMemory(
+                from: UnsafeRawBufferPointer($0))
+            return start + $0.count
+        }
     }
 }

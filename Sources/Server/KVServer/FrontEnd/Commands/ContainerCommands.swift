@@ -8,6 +8,8 @@ internal import RESP
 enum ContainerCommands {
     /// The container commands by ``CommandID/place``.
     private static let containers: [Bool] = CommandID.all.map(\.spec.hasSubcommands)
+    /// The names by ``CommandID/place``, because ``CommandID/name`` builds a string each time.
+    private static let names: [String] = CommandID.all.map(\.name)
     /// These commands explain each of their subcommands themselves.
     private static let withOwnHelp: [String] = ["acl", "client", "pubsub"]
 
@@ -26,15 +28,15 @@ enum ContainerCommands {
         guard isContainer(id), arguments.count > 1, unsafe arguments[1].count <= 32 else {
             return false
         }
-        if arguments.matches(1, "HELP") { return !withOwnHelp.contains(id.name) }
-        if id.name == "object", arguments.matches(1, "IDLETIME") {
+        let name: String = names[Int(id.place)]
+        if arguments.matches(1, "HELP") { return !withOwnHelp.contains(name) }
+        if name == "object", arguments.matches(1, "IDLETIME") {
             // It runs when it is queued, so it could not see the transaction's writes.
             return connection.context.view.supports(StoreFeature.allEvictionPolicies.version)
                 && connection.transaction.commands.onlyReads
         }
-        return id.name == "object" && arguments.matches(1, "FREQ")
-            || id.name == "memory"
-                && MemoryQuestion(rawValue: arguments.keyword(at: 1)) != nil
+        return name == "object" && arguments.matches(1, "FREQ")
+            || name == "memory" && MemoryQuestion(rawValue: arguments.keyword(at: 1)) != nil
     }
 
     @inline(never)
