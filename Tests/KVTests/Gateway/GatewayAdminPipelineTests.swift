@@ -197,6 +197,15 @@ import Testing
         #expect(harness.connect().call("MGET a b c") == "*3|$1|1|$1|2|$1|3")
     }
 
+    @Test func `apply a change of users before the next command`() {
+        let creation: [String] = ["ACL SETUSER u on >p ~a +@all", "AUTH u p", "ACL WHOAMI"]
+        #expect(run(creation).answer == "+OK|+OK|$1|u")
+        #expect(run(["ACL SETUSER u ~b", "SET b 1"]).answer == "+OK|+OK")
+        #expect(run(["ACL SETUSER u resetkeys", "SET b 2"]).answer.hasPrefix("+OK|-NOPERM"))
+        let rotation: [String] = ["ACL SETUSER u resetpass >q", "AUTH u p"]
+        #expect(run(rotation).answer.hasPrefix("+OK|-WRONGPASS"))
+    }
+
     @Test func `let no other command join a change of subscriptions`() {
         _ = client.call("HELLO 3")
         let answer: String = run(["SUBSCRIBE a", "SUBSCRIBE b", "UNSUBSCRIBE a", "PUBLISH b x"])

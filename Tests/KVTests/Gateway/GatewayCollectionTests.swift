@@ -114,7 +114,7 @@ import Testing
     func `are worked on in several turns, and are the same through the log`(line: String) {
         let harness = GatewayHarness()
         let client = harness.connect()
-        for start in stride(from: 0, to: 4000, by: 400) {
+        for start in stride(from: 0, to: 20_000, by: 400) {
             let names = (start..<start + 400).map(String.init).joined(separator: " ")
             _ = client.call(
                 "SADD a " + names, "SADD b x" + names, "MSET " + names)

@@ -12,7 +12,7 @@ extension Connection {
     /// It follows the replies to all other kinds of requests. So it sees their effects and their statistics, and its
     /// reply does not wait for theirs in memory that the back end cannot see.
     func admitsBatched() -> Bool {
-        input.hasBatched = true
+        input.holdsWrites = true
         return replies.awaitsOnlyBatched && limitedOutputBytes < context.options.assuredBytes
     }
 

@@ -331,7 +331,7 @@ final class Connection {
     /// - Returns: False if it can be removed now.
     func linger() -> Bool {
         guard socket.lingersUntil == nil else { return true }
-        guard !socket.isEvicted, waitsForBatchedCommand || waitsForRouting else { return false }
+        guard !socket.isEvicted, waitsForAdminCommand || waitsForRouting else { return false }
         (socket.lingersUntil, input.hasEnded) = (context.now + 10_000, true)
         overflow.take()?.release()
         closeIfInputIsExhausted()
@@ -339,8 +339,8 @@ final class Connection {
         return true
     }
 
-    private var waitsForBatchedCommand: Bool {
-        input.hasBatched && !isBlocked
+    private var waitsForAdminCommand: Bool {
+        input.holdsWrites && !isBlocked
             && (input.isStalled || replies.owesAdminReply && replies.logCommandCount > 0)
     }
 

@@ -15,8 +15,8 @@ struct ConnectionInput {
     var waitMark: UInt64 = 0
     /// True if ``unread`` starts with a command that has to wait.
     var isStalled = false
-    /// True once the client has sent a command for ``Connection/batch(_:_:)``, behind which its writes may wait.
-    var hasBatched: Bool = false
+    /// True once the client has sent an administrative command behind which its writes may wait.
+    var holdsWrites: Bool = false
     /// True if the next command depends on a reply.
     var awaitsReply = false
     /// True if the back end has asked for no more requests.

@@ -110,7 +110,15 @@ enum ACLCommands {
         context.outbox.payload.write(raw: encoded.bytes)
         let command = LogCommand(id: id, makesDataGrow: false, expands: false, hasScripts: false)
         connection.send(.log(command), from: start, .write)
+        connection.modes.changesUsers = true
+        connection.input.holdsWrites = true
         return .done
+    }
+
+    /// True for `ACL SETUSER` and `ACL DELUSER`, of which a pipeline may have many in flight.
+    static func changesUsers(_ arguments: RequestArguments) -> Bool {
+        arguments.count > 1 && arguments.matches(0, "ACL")
+            && (arguments.matches(1, "SETUSER") || arguments.matches(1, "DELUSER"))
     }
 
     /// `ACL DRYRUN user command [argument …]`

@@ -18,6 +18,10 @@ enum ModalDispatcher {
             connection.input.awaitsReply = true
             return .wait
         }
+        if connection.modes.changesUsers, !ACLCommands.changesUsers(arguments) {
+            guard connection.replies.isSettled else { return .wait }
+            connection.modes.changesUsers = false
+        }
         if let pause = context.view.pause, isSuspended(command, arguments, by: pause, connection) {
             connection.input.isSuspended = true
             return .wait
