@@ -329,6 +329,8 @@ def scattered_writes(_: int) -> None:
                 connection.call("HSET", "hash", *(w for n in batch for w in (n, "x" * 150)))
                 connection.call("ZADD", "zset", *(w for n in batch for w in (n, f"{n:070}")))
                 connection.call("SADD", "set", *(f"{n:0150}" for n in batch))
+        # A member that is far behind refuses reads with BUSY.
+        cluster.wait_caught_up(TIMEOUT)
         fields = ["FIELDS", len(numbers), *numbers]
         for command in (
             ["BF.MADD", "filter", *(number + count // 4 for number in numbers)],
