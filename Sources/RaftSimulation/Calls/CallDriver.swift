@@ -4,11 +4,11 @@ internal import Raft
 
 /// Owns the commands and reads of a group, from the call to its outcome.
 final class CallDriver: GroupPart {
-    var calls: CallJudge
+    var calls: CallChecker
     private var floors: CommitFloors = CommitFloors()
 
     override init(_ group: SimulatedGroup) {
-        calls = CallJudge(members: group.ids.count, docket: group.docket)
+        calls = CallChecker(members: group.ids.count, docket: group.docket)
         super.init(group)
     }
 
@@ -23,7 +23,7 @@ final class CallDriver: GroupPart {
     /// Creates one call for each command of a batch, and queues the batch on a member.
     func propose(
         _ batch: ProposalBatch, _ digests: [UInt32], on member: SimulatedMember,
-        for origin: (Int) -> CallJudge.Origin
+        for origin: (Int) -> CallChecker.Origin
     ) -> Range<Int> {
         let first = calls.calls.count
         for (ordinal, digest) in digests.enumerated() {
@@ -43,7 +43,7 @@ final class CallDriver: GroupPart {
 
     /// Creates a read call, and queues it on a member.
     func read(
-        _ consistency: ReadConsistency, on member: SimulatedMember, for origin: CallJudge.Origin
+        _ consistency: ReadConsistency, on member: SimulatedMember, for origin: CallChecker.Origin
     ) -> Int {
         let call = makeRead(consistency, on: member, for: origin)
         if member.isUp {
@@ -55,9 +55,9 @@ final class CallDriver: GroupPart {
     }
 
     func makeRead(
-        _ consistency: ReadConsistency, on member: SimulatedMember, for origin: CallJudge.Origin
+        _ consistency: ReadConsistency, on member: SimulatedMember, for origin: CallChecker.Origin
     ) -> Int {
-        let kind: CallJudge.Kind =
+        let kind: CallChecker.Kind =
             switch consistency {
             case .linearizable, .recent: .linearizableRead
             case .stale: .staleRead
@@ -234,7 +234,7 @@ final class CallDriver: GroupPart {
 
     /// Tells a server that one of its commands or reads has failed.
     private func tell(
-        _ server: Int, of round: UInt64, _ ordinal: Int, _ kind: CallJudge.Kind,
+        _ server: Int, of round: UInt64, _ ordinal: Int, _ kind: CallChecker.Kind,
         _ outcome: CallOutcome
     ) {
         // The server is gone if its process has ended.

@@ -82,7 +82,7 @@ struct ReadIndexChecker {
     ///   - electorate: The leader's current voters.
     func sent(
         _ reply: ReadIndexReply, to peer: MemberID, indexTerm: Term?,
-        electorate: LogJudge.Electorate
+        electorate: LogChecker.Electorate
     ) {
         if indexTerm != reply.term {
             docket.note(

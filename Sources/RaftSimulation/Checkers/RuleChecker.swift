@@ -107,7 +107,7 @@ final class RuleChecker {
 
     func sent(
         _ message: Message, to peer: MemberID, by member: SimulatedMember,
-        _ logs: inout LogJudge, at now: MonotonicTime
+        _ logs: inout LogChecker, at now: MonotonicTime
     ) {
         switch message {
         case .heartbeat(let heartbeat): reads.sent(heartbeat, at: now)

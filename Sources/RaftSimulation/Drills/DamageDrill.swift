@@ -143,7 +143,7 @@ package struct DamageDrill {
 
     private var mostCurrent: [SimulatedMember] {
         let ends: [LogEnd] = members.map {
-            let image: LogJudge.Image = group.checks.logs.ghosts[$0.position].durable
+            let image: LogChecker.Image = group.checks.logs.ghosts[$0.position].durable
             return LogEnd(term: image.log.last?.term ?? .zero, index: image.lastIndex)
         }
         return zip(members, ends).filter { $1 == ends.max() }.map(\.0)

@@ -27,7 +27,7 @@ package final class SimulatedNode<Machine: StateMachine & ~Copyable> {
     /// True if the simulator has damaged this member's value files, and its log makes it the only voter.
     package var isDamagedSoleVoter: Bool {
         guard let member = calls.member, !member.trouble.damagedValues.isEmpty else { return false }
-        let logs: LogJudge = member.group.checks.logs
+        let logs: LogChecker = member.group.checks.logs
         return (logs.ghosts[member.position].electorates.last ?? logs.electorate).sets.last == [
             member.id
         ]

@@ -39,7 +39,7 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
     let log: CommittedLog<Machine>
     /// The committed entries that carry parts of a source cluster's state to a standby, since the last installation.
     var copyParts: [LogEntry] = []
-    private var codecs: CodecJudge
+    private var codecs: CodecChecker
     let workload: SimulationWorkload<Machine>
     private let hasInvariants: Bool
     let isDurable: Bool = Machine._durable != nil
@@ -87,7 +87,7 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
         log = CommittedLog(
             environment, limits, programs, docket, byteLimit: front == nil ? .max : 16 << 20)
         twins = front == nil ? Twins(log, docket) : nil
-        codecs = CodecJudge(docket)
+        codecs = CodecChecker(docket)
         audits = workload.audits.map { $0(environment, limits, programs, docket) }
         if let make = workload.makeMind {
             minds = (0..<profile.clients.count).map(make)

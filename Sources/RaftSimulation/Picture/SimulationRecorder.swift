@@ -152,7 +152,7 @@ final class SimulationRecorder {
         }
     }
 
-    func called(_ call: Int, _ judged: CallJudge.Call, at now: MonotonicTime) {
+    func called(_ call: Int, _ judged: CallChecker.Call, at now: MonotonicTime) {
         if firstCall == nil { firstCall = call }
         let text =
             switch judged.kind {

@@ -5,12 +5,12 @@ internal import Raft
 /// Owns the clients that use sessions and idempotency tokens, and the checkers of their commands.
 final class SessionDriver: GroupPart {
     private var sessionClients: [SessionClient]
-    private(set) var sessionJudge: SessionJudge
-    private var tokenJudge: TokenJudge
+    private(set) var sessionChecker: SessionChecker
+    private var tokenChecker: TokenChecker
     /// If the run has a second cluster: copies of the session and token checkers from before each committed entry. When
     /// that standby cluster is promoted, its checkers continue from the copies that match the last entry that it
     /// received.
-    private var history: [(SessionJudge, TokenJudge)] = []
+    private var history: [(SessionChecker, TokenChecker)] = []
     /// For each call that has an idempotency token, the number of the workload's command that it proposes. The key is
     /// the call's number. Never iterated.
     private var namedCalls: [Int: Int] = [:]
@@ -23,8 +23,8 @@ final class SessionDriver: GroupPart {
         sessionClients = (0..<profile.count).map {
             SessionClient(profile, number: $0, random: group.random.split("session", UInt64($0)))
         }
-        sessionJudge = SessionJudge(profile, docket: group.docket)
-        tokenJudge = TokenJudge(profile, docket: group.docket)
+        sessionChecker = SessionChecker(profile, docket: group.docket)
+        tokenChecker = TokenChecker(profile, docket: group.docket)
         super.init(group)
     }
 
@@ -81,7 +81,7 @@ final class SessionDriver: GroupPart {
 
     /// Proposes a session operation, and returns the number of its call.
     func operate(
-        _ operation: SessionOperation, on member: SimulatedMember, for origin: CallJudge.Origin
+        _ operation: SessionOperation, on member: SimulatedMember, for origin: CallChecker.Origin
     ) -> Int {
         let batch = ProposalBatch(operation)
         let digest = batch.commands.map { CRC32C.checksum(Array($0), in: 0..<$0.count) }
@@ -98,13 +98,13 @@ final class SessionDriver: GroupPart {
 
     /// Checks the session operations, session commands and token commands of a committed entry.
     func checkSessions(_ entry: LogEntry, _ reference: ReferenceEntry) {
-        if world.peer != nil { history.append((sessionJudge, tokenJudge)) }
+        if world.peer != nil { history.append((sessionChecker, tokenChecker)) }
         // The entries of a standby cluster's own log do not affect its sessions, except for its promotion.
         guard !reference.wasStandby else {
             if entry.standbyAction == .promote { promote(entry, after: reference.sourceIndex) }
             return
         }
-        sessionJudge.begin(entry)
+        sessionChecker.begin(entry)
         guard entry.kind == .commands, reference.hasSessions,
             let records = try? CommandRecord.all(in: entry)
         else { return }
@@ -112,21 +112,21 @@ final class SessionDriver: GroupPart {
             let outcome = reference.outcomes[ordinal]
             if let operation = record.operation {
                 if operation != RejectedRecord.operation {
-                    sessionJudge.committed(operation, outcome)
+                    sessionChecker.committed(operation, outcome)
                 }
             } else if let (token, command) = record.named {
                 judge(token, command, record, reference, ordinal, entry)
             } else if let stamp = record.stamp {
                 note(outcome)
                 noteStream(of: record, outcome, entry)
-                sessionJudge.committed(
-                    SessionJudge.Record(
+                sessionChecker.committed(
+                    SessionChecker.Record(
                         stamp: stamp, client: client(of: record), outcome: outcome,
                         digest: reference.outputs[ordinal], size: reference.sizes[ordinal])
                 ) { machines.sessionDigest(number($0), times: $1) }
             }
         }
-        for mark in sessionJudge.takeReached() + tokenJudge.takeReached() { self.mark(mark) }
+        for mark in sessionChecker.takeReached() + tokenChecker.takeReached() { self.mark(mark) }
     }
 
     private func promote(_ entry: LogEntry, after sourceIndex: LogIndex?) {
@@ -134,13 +134,13 @@ final class SessionDriver: GroupPart {
             $0.isHosted == group.isHosted && $0.profile.options.group == profile.options.group
         }
         if let sourceIndex, let source = source?.sessions {
-            (sessionJudge, tokenJudge) =
+            (sessionChecker, tokenChecker) =
                 source.history.dropFirst(Int(sourceIndex.rawValue)).first ?? (
-                    source.sessionJudge, source.tokenJudge
+                    source.sessionChecker, source.tokenChecker
                 )
-            (sessionJudge.docket, tokenJudge.docket) = (docket, docket)
+            (sessionChecker.docket, tokenChecker.docket) = (docket, docket)
         }
-        sessionJudge.promote(entry)
+        sessionChecker.promote(entry)
     }
 
     private func judge(
@@ -155,8 +155,8 @@ final class SessionDriver: GroupPart {
         let number = group.requests.calls.call(record.sequence, in: record.stream).flatMap {
             namedCalls[$0]
         }
-        tokenJudge.committed(
-            TokenJudge.Record(
+        tokenChecker.committed(
+            TokenChecker.Record(
                 token: token, command: CRC32C.checksum(bytes, in: 0..<bytes.count),
                 outcome: outcome, digest: reference.outputs[ordinal],
                 size: reference.sizes[ordinal]),
@@ -166,7 +166,7 @@ final class SessionDriver: GroupPart {
 
     private func note(_ token: CommandToken, _ outcome: RecordOutcome) {
         switch outcome {
-        case .executed: mark(tokenJudge.isKnown(token) ? .tokenForgotten : .tokenCommand)
+        case .executed: mark(tokenChecker.isKnown(token) ? .tokenForgotten : .tokenCommand)
         case .repeated: mark(.tokenRepeatAnswered)
         case .refused(.rejected(.tokenMismatch)): mark(.tokenMismatchRefused)
         case .refused(.rejected(.tooManyTokens)): mark(.tokenRefused)

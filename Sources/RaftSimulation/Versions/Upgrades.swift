@@ -4,7 +4,7 @@ internal import Raft
 
 /// Simulates upgrades and downgrades of the members' programs, and owns the checker of machine versions.
 final class Upgrades: GroupPart {
-    lazy var versionJudge: VersionJudge = VersionJudge(docket: docket)
+    lazy var versionChecker: VersionChecker = VersionChecker(docket: docket)
 
     /// The machine versions that the newest program supports.
     static func newestProgram(
@@ -63,7 +63,7 @@ final class Upgrades: GroupPart {
     ///
     /// If a committed version is indeed too new for it, the newest program is installed, as an operator would do.
     func verdictOnVersion(_ member: SimulatedMember) -> LossLedger.Verdict {
-        guard let newest = versionJudge.newest, newest > member.host.program else {
+        guard let newest = versionChecker.newest, newest > member.host.program else {
             return .unexcused
         }
         mark(.outdatedStopped)
@@ -96,13 +96,13 @@ final class Upgrades: GroupPart {
     /// Checks the machine version with which a member starts from the initial state of the cluster.
     func checkBootstrap(of member: SimulatedMember, at origin: Origin) {
         let version = origin.versions.machine
-        let isFirst = versionJudge.newest == nil
+        let isFirst = versionChecker.newest == nil
         let founders = members.prefix(profile.members)
         // The initial members must support the group's first machine version. An additional (hosted) Raft group is
         // exempt, because the program that creates it chooses that version.
         let unable =
             isFirst && !group.isHosted ? founders.filter { !$0.hasRun(version, since: .zero) } : []
-        versionJudge.founded(in: version, member: member.id, unable: unable.map(\.id))
+        versionChecker.founded(in: version, member: member.id, unable: unable.map(\.id))
         if isFirst { machines.beginReference(at: origin) }
     }
 
@@ -114,7 +114,7 @@ final class Upgrades: GroupPart {
         of member: SimulatedMember, after entry: LogEntry, in version: MachineVersion,
         says said: MachineVersion?
     ) {
-        versionJudge.applied(
+        versionChecker.applied(
             entry, on: member.id, running: group.versions(of: member), in: version, says: said)
     }
 
@@ -136,7 +136,7 @@ final class Upgrades: GroupPart {
         let unable = members.filter {
             known?.contains($0.id) == true && !$0.hasRun(version, since: begin)
         }
-        versionJudge.raised(to: version, by: leader.id, unable: unable.map(\.id))
+        versionChecker.raised(to: version, by: leader.id, unable: unable.map(\.id))
         mark(.versionRaised)
     }
 }

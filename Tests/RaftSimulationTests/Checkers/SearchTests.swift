@@ -10,15 +10,15 @@ import Testing
     private static let ids = (1...UInt64(3)).compactMap { MemberID($0) }
 
     /// A judge of a leader of term 3 with ten entries, of which its follower has five.
-    private static func judge(_ docket: Docket) -> LogJudge {
-        var judge = LogJudge(members: ids, docket: docket)
+    private static func judge(_ docket: Docket) -> LogChecker {
+        var judge = LogChecker(members: ids, docket: docket)
         for (member, count) in [(0, 10), (1, 5)] {
             for index in 1...UInt64(count) {
                 let entry = LogEntry(
                     kind: .tick, group: .first, term: Term(1), index: LogIndex(index), time: .zero,
                     commandCount: 0, commands: [])
                 let log = judge.ghosts[member].memory.log
-                let mark = LogJudge.Mark(after: log[log.count - 1], entry)
+                let mark = LogChecker.Mark(after: log[log.count - 1], entry)
                 judge.ghosts[member].memory.log.append(mark)
                 judge.ghosts[member].durable.log.append(mark)
             }

@@ -12,12 +12,12 @@ import Testing
     /// A follower whose log in memory is fed by hand.
     private struct Follower {
         let docket = Docket()
-        private var judge: LogJudge
+        private var judge: LogChecker
         private var log = TermIndex()
         private var window = LogWindow(first: LogIndex(1))
         private var jobs: UInt64 = 0
 
-        init() { judge = LogJudge(members: ids, docket: docket) }
+        init() { judge = LogChecker(members: ids, docket: docket) }
 
         /// Replaces the log from an index on by one entry, in memory, and has the disk told.
         mutating func take(_ term: UInt64, from index: LogIndex) {

@@ -21,8 +21,8 @@ import Testing
     /// A judge who saw member 1 elected in term 1, with a clock that was right.
     private func judge(
         drift: ClosedRange<Int> = 0...0, docket: Docket? = nil
-    ) -> TimeJudge {
-        var judge = TimeJudge(docket: docket ?? self.docket)
+    ) -> TimeChecker {
+        var judge = TimeChecker(docket: docket ?? self.docket)
         judge.crystals(drift: drift, at: at(0))
         judge.elected(member, in: Term(1), time(0), isSet: true, at: at(0))
         judge.shows(time(0), of: member, in: Term(1), at: at(0))

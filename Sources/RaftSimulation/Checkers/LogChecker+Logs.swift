@@ -3,7 +3,7 @@
 internal import Raft
 
 // Tracks and checks each member's log, in memory and on disk.
-extension LogJudge {
+extension LogChecker {
     /// Checks a member's state after an event-loop iteration, and updates the checker's record of that member.
     /// - Parameter leads: True if the member is leader, and was leader of the same term before the iteration.
     /// - Returns: True if the member has truncated its log.

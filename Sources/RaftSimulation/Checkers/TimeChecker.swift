@@ -16,7 +16,7 @@ struct TimeFloor {
 /// Cluster time is the reading of the leader's clock. It may drift as much as the members' oscillators do, plus
 /// ``steering``. At a change of leader, it may lose the time that the old leader's messages took to reach the voters
 /// of the new one. Wall clocks may set it only if none of those voters had heard from a leader before.
-struct TimeJudge {
+struct TimeChecker {
     /// The most by which a leader may speed up or slow down cluster time to follow the wall clocks, in parts per
     /// million.
     static let steering = 500

@@ -3,7 +3,7 @@
 internal import Raft
 
 /// Passes the snapshot and compaction jobs of the members' reader threads to the snapshot and manifest checkers.
-final class SnapshotChecks: GroupPart {
+final class SnapshotJobChecker: GroupPart {
     lazy var manifests: ManifestChecker = ManifestChecker(docket: docket)
     lazy var retention: RetentionDrill = RetentionDrill(group)
 

@@ -5,7 +5,7 @@ internal import Raft
 // Checks of the term rules for received messages (dissertation §3.3): a member adopts a later term,
 // and ignores messages of an earlier one. Breaking these rules does harm only together with further
 // faults, so the checker reports the violation itself.
-extension LogJudge {
+extension LogChecker {
     /// Whether a frame needs checking, because its term differs from the receiver's.
     ///
     /// Most frames have the receiver's term. The term is the first field of a message, so this needs no decoding.

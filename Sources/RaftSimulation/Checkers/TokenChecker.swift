@@ -6,7 +6,7 @@ internal import Raft
 ///
 /// The model computes from the committed log which tokens are remembered, and so which outcome each
 /// command must have.
-struct TokenJudge {
+struct TokenChecker {
     /// A committed command with an idempotency token.
     struct Record {
         let token: CommandToken

@@ -4,7 +4,7 @@ internal import Raft
 
 // Checks of the votes and acknowledgments that elections and commits rely on. A mistake here does
 // harm only together with further faults, so the checker reports the mistake itself.
-extension LogJudge {
+extension LogChecker {
     /// Checks that a member does not vote for a candidate whose log is older than its own (dissertation §3.6.1).
     ///
     /// Call it after an iteration, before ``sees(_:_:_:of:leads:)``.

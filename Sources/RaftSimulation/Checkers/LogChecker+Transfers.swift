@@ -3,7 +3,7 @@
 internal import Raft
 
 // Checks of leadership transfers (dissertation §3.10).
-extension LogJudge {
+extension LogChecker {
     /// Checks that a leader appends nothing during a transfer. Call it before ``sees(_:_:_:of:leads:)``.
     mutating func checkTransfer(_ glance: Replica.Glance, of member: Int) {
         let before = ghosts[member].handOverEnd

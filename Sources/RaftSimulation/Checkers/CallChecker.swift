@@ -30,7 +30,7 @@ public enum CallOutcome: Hashable, Sendable {
 /// Checks the outcomes that clients get against the committed log.
 ///
 /// A command is identified by its member stream and sequence number, which map each command in the log to its call.
-struct CallJudge {
+struct CallChecker {
     enum Kind: Hashable {
         case command
         case linearizableRead
@@ -276,7 +276,7 @@ struct CallJudge {
     }
 }
 
-extension CallJudge.Call {
+extension CallChecker.Call {
     /// Whether a reply to this call counts toward the simulation's total of acknowledged calls. Calls that a server
     /// makes for its clients do not, because those clients count the replies themselves.
     var isOfCaller: Bool {

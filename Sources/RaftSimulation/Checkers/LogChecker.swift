@@ -6,7 +6,7 @@ internal import Raft
 ///
 /// It tracks the leader of each term, the committed entries, and what each disk would hold after a crash. Every entry
 /// has a chain hash of itself and all earlier entries, so two logs can be compared up to any index in O(1).
-struct LogJudge {
+struct LogChecker {
     /// The checker's summary of a log entry.
     struct Mark: Equatable {
         var chain: UInt64

@@ -4,7 +4,7 @@ internal import Raft
 
 // Checks of membership (dissertation §4). The checker reads the configurations from the log and
 // counts quorums itself, so that it does not rely on the members' own view.
-extension LogJudge {
+extension LogChecker {
     /// The configuration that is in force from an entry on.
     struct Electorate: Equatable {
         let index: LogIndex

@@ -3,7 +3,7 @@
 internal import Raft
 
 // Checks of the messages that a member sends.
-extension LogJudge {
+extension LogChecker {
     /// Checks persist-before-send: whatever a frame promises must be on the sender's disk.
     /// - Parameter knowsTime: Whether the member has heard from a leader in this incarnation.
     /// - Returns: The decoded message, or nil if the frame is not on the control channel.

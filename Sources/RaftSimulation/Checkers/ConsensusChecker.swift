@@ -3,9 +3,9 @@
 internal import Raft
 
 /// Owns the checkers' records of a group's logs, time and membership, and checks every member's outputs against them.
-final class GroupChecks: GroupPart {
-    var logs: LogJudge
-    var times: TimeJudge
+final class ConsensusChecker: GroupPart {
+    var logs: LogChecker
+    var times: TimeChecker
     var memberships: MembershipChecker
     private var joiner: CommandJoiner = CommandJoiner()
     /// True if the group began with a backup. The models of its sessions and idempotency tokens then lack their history.
@@ -13,8 +13,8 @@ final class GroupChecks: GroupPart {
 
     override init(_ group: SimulatedGroup) {
         let docket: Docket = group.docket
-        logs = LogJudge(members: group.ids, founders: group.peers.map(\.id), docket: docket)
-        times = TimeJudge(docket: docket)
+        logs = LogChecker(members: group.ids, founders: group.peers.map(\.id), docket: docket)
+        times = TimeChecker(docket: docket)
         memberships = MembershipChecker(initialMembers: group.peers, docket: docket)
         super.init(group)
     }
@@ -171,7 +171,7 @@ final class GroupChecks: GroupPart {
     /// Checks that a linearizable read sees nothing that had expired when the call was made.
     ///
     /// If an expiry was due, the member must first have applied an entry that advances the time far enough.
-    func checkTime(of call: CallJudge.Call, _ member: SimulatedMember) {
+    func checkTime(of call: CallChecker.Call, _ member: SimulatedMember) {
         guard let floor = call.time, floor.term == times.newestTerm,
             let deadline = machines.nextDeadline(member.position), deadline <= floor.clock
         else { return }
@@ -236,7 +236,7 @@ final class GroupChecks: GroupPart {
         for entry in entries {
             if entry.kind == .tick { mark(.ticked) }
             if entry.kind == .configuration { group.changes.admit(by: entry) }
-            group.upgrades.versionJudge.committed(entry)
+            group.upgrades.versionChecker.committed(entry)
             group.crashes?.committed(entry)
             do throws(RaftError) {
                 let reference = try machines.commit(entry)

@@ -3,7 +3,7 @@
 internal import Raft
 
 /// Checks what must hold for a member after each iteration: leases, bounds and deadlines.
-final class IterationChecks: GroupPart {
+final class IterationChecker: GroupPart {
     /// Checks the invariants of a member's core, and that its queues are within their limits.
     func checkBounds(of member: SimulatedMember, _ glance: Replica.Glance) {
         if let violation = member.process.invariantViolation() {

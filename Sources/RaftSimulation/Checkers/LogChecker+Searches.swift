@@ -4,7 +4,7 @@ internal import Raft
 
 // Checks how a new leader finds where a follower's log diverges from its own (dissertation §3.5). A slow search, or
 // resending entries that the follower has, is safe. But with a large gap it makes the follower useless for minutes.
-extension LogJudge {
+extension LogChecker {
     /// The progress of one leader's search for the point where one follower's log diverges.
     struct Search {
         var term = Term.zero

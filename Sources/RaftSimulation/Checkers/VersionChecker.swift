@@ -3,7 +3,7 @@
 internal import Raft
 
 /// Checks that every member uses the machine version that the log sets, from the same index on.
-struct VersionJudge {
+struct VersionChecker {
     private let docket: Docket
     /// The committed version changes. Each version is in force from the entry after `index` on.
     private var steps: [(index: LogIndex, version: MachineVersion)] = []

@@ -3,7 +3,7 @@
 internal import Raft
 
 /// Checks the outcomes of session commands against ``SessionModel``, and against a complete record of all executions.
-struct SessionJudge {
+struct SessionChecker {
     private struct Place: Hashable {
         let session: SessionID
         let sequence: UInt64

@@ -3,7 +3,7 @@
 internal import Raft
 
 /// Checks that values survive a round trip through their encoding.
-struct CodecJudge {
+struct CodecChecker {
     let docket: Docket
     private var count = 0
 

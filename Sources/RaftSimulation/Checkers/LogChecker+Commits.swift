@@ -3,7 +3,7 @@
 internal import Raft
 
 // Checks of elections, commit indexes and applied entries.
-extension LogJudge {
+extension LogChecker {
     /// Checks election safety and leader completeness for a newly elected leader.
     mutating func elected(_ member: Int, in term: Term) {
         if let other = leaders[term], other != members[member] {
