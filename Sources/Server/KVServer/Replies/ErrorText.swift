@@ -175,10 +175,6 @@ enum ErrorText {
         bytes("ERR Unrecognized option '") + word(arguments, index) + bytes("'")
     }
 
-    static func unsupportedOption(_ arguments: RequestArguments, _ index: Int) -> [UInt8] {
-        bytes("ERR Unsupported option ") + word(arguments, index)
-    }
-
     static func helloOption(_ arguments: RequestArguments, _ index: Int) -> [UInt8] {
         bytes("ERR Syntax error in HELLO option '") + word(arguments, index) + bytes("'")
     }
