@@ -90,8 +90,6 @@ private struct RestoreOptions {
 }
 
 extension KVError {
-    static let badPayload: KVError = KVError("ERR Bad data format")
-
     /// The reply to a payload that the decoder has refused.
     init(_ error: RDBError) {
         self =

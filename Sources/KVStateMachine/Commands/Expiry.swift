@@ -150,32 +150,3 @@ extension ExpiryCommands {
         return .integer(1)
     }
 }
-
-extension CommandCall {
-    /// The unit of an expiry argument, which is relative either to the command's time or to the Unix epoch.
-    enum TimeUnit: Sendable {
-        case seconds, milliseconds, unixSeconds, unixMilliseconds
-    }
-
-    /// Parses an expiry argument, and returns the absolute expiry time in milliseconds of the store's time.
-    /// - Throws: If the argument is not an integer, or the result does not fit in 64 bits.
-    mutating func deadline(_ unit: TimeUnit) throws(KVError) -> Int64 {
-        let number = try integer()
-        let factor: Int64 = unit == .seconds || unit == .unixSeconds ? 1000 : 1
-        let start = unit == .seconds || unit == .milliseconds ? now : 0
-        let (time, isTooLong) = number.multipliedReportingOverflow(by: factor)
-        let (deadline, isTooLate) = time.addingReportingOverflow(start)
-        guard !isTooLong, !isTooLate else { throw .invalidExpire(command) }
-        // `Int64.max` is reserved for "no TTL".
-        return min(deadline, .max - 1).shifted(
-            by: unit == .seconds || unit == .milliseconds ? 0 : lead)
-    }
-
-    /// Parses the expiry argument of a command such as `SET`, which must be positive whether it is relative or
-    /// absolute.
-    mutating func expiry(_ unit: TimeUnit) throws(KVError) -> Int64 {
-        var same = self
-        guard try same.integer() > 0 else { throw .invalidExpire(command) }
-        return try deadline(unit)
-    }
-}

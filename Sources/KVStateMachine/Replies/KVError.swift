@@ -57,6 +57,10 @@ extension KVError {
     static let noKey = KVError("ERR no such key")
     /// The result of an increment or decrement does not fit in 64 bits.
     public static let overflow = KVError("ERR increment or decrement would overflow")
+    /// The result of a floating-point increment is not finite.
+    static let infiniteSum: KVError = KVError("ERR increment would produce NaN or Infinity")
+    /// A serialized value is damaged, or has an unsupported format.
+    static let badPayload: KVError = KVError("ERR Bad data format")
     /// The cursor of a `SCAN` command is not valid.
     static let invalidCursor = KVError("ERR invalid cursor")
     /// There is no database with that number.

@@ -231,15 +231,6 @@ enum ListCommands: CommandFamily {
 /// An end of a list: `LEFT` or `RIGHT`.
 enum ListEnd: Sendable { case first, last }
 
-extension CommandCall {
-    /// Takes the next argument, which is an end of a list.
-    mutating func end() throws(KVError) -> ListEnd {
-        if take("LEFT") { return .first }
-        guard take("RIGHT") else { throw .syntax }
-        return .last
-    }
-}
-
 extension ListCommands {
     /// `LPUSH`, `RPUSH`, `LPUSHX`, `RPUSHX`
     fileprivate static func push(

@@ -80,47 +80,6 @@ enum SetOperationCommands: CommandFamily {
     }
 }
 
-extension CommandCall {
-    /// Takes all remaining arguments as keys.
-    mutating func keys() -> [Key] {
-        var keys: [Key] = []
-        while !isEmpty { keys.append(key()) }
-        return keys
-    }
-
-    /// Takes `numkeys` and that many keys.
-    /// - Parameter error: The error to throw if there are fewer keys.
-    mutating func countedKeys(
-        orElse error: @autoclosure () -> KVError = KVError(
-            "ERR Number of keys can't be greater than number of args")
-    ) throws(KVError) -> [Key] {
-        guard let number = IntegerText.parse(next()), number > 0 else {
-            throw KVError("ERR numkeys should be greater than 0")
-        }
-        var keys: [Key] = []
-        while keys.count < number {
-            guard !isEmpty else { throw error() }
-            keys.append(key())
-        }
-        return keys
-    }
-
-    /// Takes an optional `LIMIT count`. Returns 0 if there is no limit.
-    mutating func countLimit() throws(KVError) -> Int {
-        var last: Int?
-        while !isEmpty {
-            guard last == nil || semantics.has(.redis8Options), take("LIMIT"), !isEmpty else {
-                throw .syntax
-            }
-            guard let limit = IntegerText.parse(next()), limit >= 0 else {
-                throw KVError("ERR LIMIT can't be negative")
-            }
-            last = Int(limit)
-        }
-        return last ?? 0
-    }
-}
-
 extension SetOperationCommands {
     fileprivate static func combine(
         _ operation: Combination.Operation, sets keys: [Key], for call: CommandCall,

@@ -103,19 +103,6 @@ enum SetCommands: CommandFamily {
     ]
 }
 
-extension CommandCall {
-    /// Takes the optional count argument of a pop.
-    mutating func popCount() throws(KVError) -> Int? {
-        guard !isEmpty else { return nil }
-        let text = next()
-        guard isEmpty else { throw command.spec.group == .list ? .wrongArity(command) : .syntax }
-        guard let count = IntegerText.parse(text), count >= 0 else {
-            throw KVError("ERR value is out of range, must be positive")
-        }
-        return Int(count)
-    }
-}
-
 extension SetCommands {
     /// `SSCAN` of a small set of integers, which returns all members at once.
     fileprivate static func scan(

@@ -150,35 +150,6 @@ struct DecimalNumber: Comparable {
     }
 }
 
-extension KVError {
-    static let infiniteSum: KVError = KVError("ERR increment would produce NaN or Infinity")
-}
-
-extension CommandCall {
-    /// Takes the next argument, which is a decimal number to add.
-    mutating func decimal() throws(KVError) -> DecimalNumber {
-        let text = next()
-        guard let number = DecimalNumber(text) else {
-            let isInfinite = Double(text.text)?.isInfinite ?? false
-            guard isInfinite else { throw .notAFloat }
-            throw command.spec.group == .hash
-                ? KVError("ERR value is NaN or Infinity") : .infiniteSum
-        }
-        return number
-    }
-
-    /// Takes the next argument, which is a floating-point number, infinity included.
-    mutating func double(orElse error: @autoclosure () -> KVError = .notAFloat) throws(KVError)
-        -> Double
-    {
-        let text: ByteView = next()
-        guard let number = text.double else { throw error() }
-        // Reject a nonzero number that underflows to zero as a `Double`.
-        if number == 0, semantics.has(.redis8Replies), text.hasNonzeroMantissa { throw error() }
-        return number
-    }
-}
-
 extension ByteView {
     /// The bytes parsed as a floating-point number, which may be infinite; nil if they are invalid.
     var double: Double? {
@@ -193,13 +164,6 @@ extension ByteView {
 
     /// True for `inf`, `-infinity` and their other spellings.
     var isInfinity: Bool { double?.isInfinite ?? false }
-
-    fileprivate var hasNonzeroMantissa: Bool {
-        let mantissa = (0..<count).lazy.map { self[$0] }.prefix {
-            $0 | 0x20 != UInt8(ascii: "e") && $0 | 0x20 != UInt8(ascii: "p")
-        }
-        return mantissa.contains { $0 > UInt8(ascii: "0") && $0 <= UInt8(ascii: "9") }
-    }
 
     /// The fast path of ``double`` for most scores: a few digits, with an optional minus sign and decimal point.
     ///

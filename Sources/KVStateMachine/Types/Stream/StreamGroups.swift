@@ -270,12 +270,6 @@ private struct GroupChange {
     )
 }
 
-extension KVError {
-    static func noGroup(_ group: ByteView, ofStream key: ByteView) -> KVError {
-        KVError("NOGROUP No such consumer group '\(group.text)' for key name '\(key.text)'")
-    }
-}
-
 /// `XGROUP DELCONSUMER`
 private struct RemovedConsumer: LongWork {
     private let key: [UInt8]

@@ -62,13 +62,6 @@ enum StreamReadCommands: CommandFamily {
         "O(log(N)+M) for each stream, where N is the number of entries, and M that of those given."
 }
 
-extension KVError {
-    /// The error for a command that names a key or a group that does not exist.
-    static func noGroup(_ group: ByteView, of key: ByteView, _ more: String = "") -> KVError {
-        KVError("NOGROUP No such key '\(key.text)' or consumer group '\(group.text)'\(more)")
-    }
-}
-
 /// The arguments of `XREAD` and `XREADGROUP`.
 struct StreamRequest {
     /// Where the read of a stream starts.
@@ -202,16 +195,5 @@ struct StreamRequest {
 
     fileprivate var answerSize: CommandSpec.AnswerSize {
         count.map { .elements($0) } ?? (hasGroup ? .elements(Self.usualCount) : .values)
-    }
-}
-
-extension CommandCall {
-    /// Takes the next argument, which is the name of a key, a group or a consumer.
-    mutating func name() throws(KVError) -> ByteView {
-        let name = next()
-        guard name.count <= KVStore.maximumKeyBytes else {
-            throw .tooLarge(limit: KVStore.maximumKeyBytes)
-        }
-        return name
     }
 }
