@@ -389,12 +389,3 @@ final class LockQueue {
         sweep(removed.flatMap(\.keys.wholeSlots), in: &bySlot)
     }
 }
-
-extension ErrorText {
-    static func locked(home: GroupNumber?) -> String {
-        let holder: String =
-            home.map { "a transaction that group \($0) has yet to finish" } ?? "other transactions"
-        return
-            "TRYAGAIN a key is locked by \(holder): retry, and check kvcli group status; not executed"
-    }
-}
