@@ -28,6 +28,9 @@ package struct GroupAdoption: Codable, Equatable, Sendable {
         guard new.owners.isSound, group != .directory, group != .elsewhere, generation <= 1 << 20,
             time < 1 << 53, era ?? 0 <= 1 << 18
         else { throw .syntax }
+        assert(
+            new.outgoing?.stage != .copying && new.frozen == nil,
+            "a replacement group starts without an undecided outgoing move")
         state.slots = new
         if replacesDefinitions == true { state.definitionsVersion = 0 }
         state.transactions.keep(only: new, in: &store.databases)

@@ -111,6 +111,8 @@ private struct MoveSource {
             throw .slotsHaveTransactions
         }
         state.slots.outgoing?.stage = .frozen
+        assert(!state.slots.serves(move.slots.lowerBound), "frozen slots are not served")
+        assert(state.frozenDatabase == move.slots.database, "nothing expires in a frozen database")
     }
 
     func release(_ id: UInt32, from store: borrowing KVStore) throws(KVError) -> any StoreWork {
@@ -135,6 +137,7 @@ private struct MoveSource {
 
     func abort(_ id: UInt32) throws(KVError) {
         if isNew(id) {
+            assert(state.slots.frozen == nil, "the abort of a later move does not thaw slots")
             state.slots.outgoing = GroupSlots.Outgoing(
                 id: id, slots: KeySlot.all, stage: .aborted(wasFrozen: false))
             return
@@ -145,6 +148,7 @@ private struct MoveSource {
         state.slots.outgoing?.stage = .aborted(wasFrozen: move.stage == .frozen)
         if move.stage == .frozen {
             state.slots.owners.assign(move.slots, to: state.slots.group, epoch: id)
+            assert(state.slots.serves(move.slots.lowerBound), "an abort thaws the frozen slots")
         }
     }
 }
@@ -164,6 +168,9 @@ struct SlotDeletion: StoreWork {
                 slots.removeFirst()
                 continue
             }
+            assert(
+                store.slots?.owners[slot].group == .elsewhere,
+                "keys are deleted only after their slot has left the group")
             steps -= 1 + position.entry.memoryBytes / Shard.bytesFreedPerStep
             store.databases.first.remove(key, at: position, .slotDeparture)
         }

@@ -13,6 +13,9 @@ struct MoveTarget {
         if id > state.slots.incoming?.id ?? 0, number == 0, state.slots.group != .directory {
             clear(&store)
             state.slots.incoming = GroupSlots.Incoming(id: id)
+            assert(
+                store.stagedKeyCount == 0 && state.partialRecord.isEmpty,
+                "a move inherits no staged data from an earlier one")
         }
         guard let move = state.slots.incoming, move.id == id, move.stage == .receiving,
             move.chunkCount == number
@@ -83,6 +86,8 @@ struct MoveTarget {
                 $0.noteSwap(at: LogIndex(min(handover.revision, handover.swappedAt ?? 0)))
             }
         }
+        assert(store.index.rawValue > handover.revision, "revisions keep rising across a move")
+        assert(store.now >= handover.time + shift, "a key that expired in the source stays expired")
         store.search.endMove()
         store.allocator.cache?.movingAddress = 0
         let adoption: SlotAdoption = SlotAdoption(
@@ -188,6 +193,9 @@ struct SlotAdoption: StoreWork {
     var handover: Handover?
 
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
+        assert(
+            store.slots?.owners[slots.base.lowerBound].group == store.slots?.group,
+            "staged keys become visible only in slots that the group owns")
         if slots.base.database != 0 {
             store.databases.adoptStagedKeys(as: slots.base.database)
             return .ok

@@ -24,6 +24,9 @@ struct BrokenChains {
     func mayContain(_ chain: UInt64) -> Bool { !chains.isEmpty && chain != lastIntact }
 
     mutating func contains(_ chain: UInt64) -> Bool {
+        assert(
+            lastIntact == 0 || !chains.contains(lastIntact),
+            "a broken chain is not cached as intact")
         guard !chains.contains(chain) else { return true }
         lastIntact = chain
         return false

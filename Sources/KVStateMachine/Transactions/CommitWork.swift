@@ -17,6 +17,9 @@ struct CommitWork: StoreWork {
     static var recoveredReplyBytes: Int { 2 << 20 }
 
     init(_ step: TransactionStep.Commit, _ lock: TransactionLock, _ table: TransactionTable) {
+        assert(
+            lock.id == step.marker.id && lock.slot == step.slot,
+            "a commit applies only to the lock with its id and slot")
         (self.step, self.lock, self.table, results) = (step, lock, table, step.results[...])
         repeatable = RepeatableRun(of: lock.id, at: step.time)
     }

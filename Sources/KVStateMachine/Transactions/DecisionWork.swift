@@ -69,11 +69,13 @@ struct DecisionWork: StoreWork {
             workspace.release(releasedCount, in: &store)
             (steps, releasedCount) = (steps - 1, releasedCount + 1)
         }
+        assert(state.workspace == nil, "later commands do not run on this transaction's copies")
         store.databases.duplicateBytes = 0
         if let failure = workspace?.failure {
             store.news.messages.withdraw(after: messageCount, of: store.publisher)
             return StepApplier(state).end(step, with: failure, in: store)
         }
+        assert(imports.isEmpty, "a transaction commits only if all shipped values were loaded")
         marker.note(.transactionEnded, in: store.news)
         return StepApplier(state).decide(step, commits, reply: reply, in: store)
     }

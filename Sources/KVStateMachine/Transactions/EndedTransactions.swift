@@ -39,6 +39,8 @@ struct EndedTransactions {
             for kept in replies.removeValue(forKey: oldest) ?? [] { byteCount -= kept.bytes.count }
             floor = max(floor, oldest.time)
         }
+        assert(mayContain(id), "an ended id is refused even if it was evicted at once")
+        assert(order.count == replies.count, "every remembered id is queued for eviction once")
     }
 
     /// Writes the replies for some slots, or nothing if there are none.

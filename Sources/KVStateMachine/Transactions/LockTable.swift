@@ -98,6 +98,9 @@ package struct LockTable {
     }
 
     mutating func add(_ lock: TransactionLock) {
+        assert(
+            lock.part.keys.isEmpty == (lock.pipeline != nil),
+            "a lock has either a transaction's keys or a pipeline's footprint")
         locks[lock.id] = lock
         lock.pipeline.map(pipelines.add)
         byteCount += Int(lock.byteCount)
@@ -119,6 +122,7 @@ package struct LockTable {
         guard let lock = locks.removeValue(forKey: id) else { return nil }
         byteCount -= Int(lock.byteCount)
         lock.pipeline.map(pipelines.remove)
+        assert(byteCount >= 0 && pipelines.keyCount >= 0, "a lock frees no more than it has added")
         for key in lock.part.keys {
             byKey[key] = nil
             if key.isWhole { byDatabase[key.database] = nil }

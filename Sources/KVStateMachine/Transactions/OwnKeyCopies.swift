@@ -94,6 +94,7 @@ struct OwnKeyCopies {
 
     /// Removes an unchanged key from the workspace. A borrowed one replaces its stub.
     func remove(_ name: DatabaseKey, from store: inout KVStore) {
+        assert(recording.isEmpty, "writes are kept or undone before a borrowed string returns")
         name.name.withView { view in
             let (key, isBorrowed): (Key, Bool) = (Key(view), borrowed.contains(name))
             let taken: Entry? = store.databases.change(Databases.workspace + name.database) {

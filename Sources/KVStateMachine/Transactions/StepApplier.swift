@@ -11,6 +11,7 @@ struct StepApplier {
     init(_ state: ShardState) { (self.state, table) = (state, state.transactions) }
 
     func apply(_ step: TransactionStep, to store: inout KVStore) -> any StoreWork {
+        assert(state.workspace == nil, "a workspace does not outlive its log entry")
         table.record(store.index.rawValue)
         switch step {
         case .prepare(let step):
@@ -59,6 +60,7 @@ struct StepApplier {
         guard !wasLocked, table.locks[step.id] != nil else { return prepared }
         var trial: TrialRun? = TrialRun(of: step.part.commands, store.semantics) {
             limit, growth, store in
+            assert(table.locks[step.id] != nil, "a participant's keys stay locked during its trial")
             guard let limit else {
                 // The data limit cannot stop the commit, so the limit on open transactions bounds what they will add.
                 if store.limits.data > 0, store.semantics.has(.atomicLimits) {
@@ -154,6 +156,8 @@ struct StepApplier {
             id: step.id, homeSlot: step.homeSlot, time: store.now,
             part: TransactionStep.Part(keys: step.part.keys, commands: step.part.commands),
             byteCount: UInt32(clamping: byteCount))
+        assert(!table.ended.mayContain(lock.id), "a transaction that has ended takes no lock")
+        assert(!step.part.keys[0].overlaps(state.slots.frozen), "a frozen slot takes no new lock")
         table.locks.add(lock)
         table.startCount &+= 1
         return StepOutcome.prepared(
@@ -185,6 +189,10 @@ struct StepApplier {
     func end(_ step: TransactionStep.Decide, with failure: StepOutcome, in store: borrowing KVStore)
         -> KVReply
     {
+        assert(table.ended.mayContain(step.id), "a duplicate of a refused decide is refused too")
+        assert(
+            table.locks[step.id] == nil && !table.isDecided(step.id),
+            "a refused transaction has neither a lock nor a decision in its home")
         if case .ended(.unmet) = failure { keep(.unmet, of: step, in: store) }
         if case .needsRound = failure {
             if let reply = obstacle(to: step.id.next, step.part) { return reply }
@@ -203,6 +211,10 @@ struct StepApplier {
         _ step: TransactionStep.Decide, _ commits: [TransactionStep.Commit], reply: KVReply,
         in store: borrowing KVStore
     ) -> KVReply {
+        assert(commits.count == step.participants.count, "every participant gets one commit")
+        assert(!table.isDecided(step.id), "a transaction is decided at most once")
+        assert(table.ended.mayContain(step.id), "a late decide is refused even after finish")
+        assert(table.locks[step.id] == nil, "the home's prepare lock ends before the decision")
         guard !commits.isEmpty else {
             let whole: KVReply = step.layout.merge([reply])
             keep(whole, of: step, in: store)

@@ -74,6 +74,7 @@ package final class TransactionTable {
     func removeDecision(_ id: TransactionID) -> TransactionDecision? {
         let decision: TransactionDecision? = open.removeValue(forKey: id)
         decisionBytes -= decision?.byteCount ?? 0
+        assert(decisionBytes >= 0, "a decision frees no more bytes than it has added")
         return decision
     }
 

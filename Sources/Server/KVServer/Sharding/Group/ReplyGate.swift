@@ -26,6 +26,7 @@ struct ReplyGate {
     init(_ switchboard: Switchboard) { self.switchboard = switchboard }
 
     mutating func send(_ batch: ReplyBatch, on link: LinkID) {
+        assert(isClosed || held.isEmpty, "a reply does not overtake withheld ones")
         switch state {
         case .open, .expired: switchboard.send(.replies(link, batch), to: link.node)
         case .closing, .closed: held.append((link, batch))
@@ -35,7 +36,10 @@ struct ReplyGate {
     var isClosed: Bool { state == .closing || state == .closed }
 
     /// Withholds something else that shows a write to clients. Call it only while ``isClosed``.
-    mutating func postpone(_ body: @escaping () -> Void) { postponed.append(body) }
+    mutating func postpone(_ body: @escaping () -> Void) {
+        assert(isClosed, "an open gate would not release postponed work")
+        postponed.append(body)
+    }
 
     /// Takes the barrier of the applied state.
     mutating func observe(_ new: BackupBarrier?) {

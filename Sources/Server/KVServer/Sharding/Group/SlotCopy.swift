@@ -65,6 +65,7 @@ final class SlotCopy {
 
     /// Sends the chunks of one iteration.
     func advance(in store: borrowing KVStore, isFrozen: Bool, at now: UInt64) -> Need {
+        assert(isFrozen || !isFinal, "the slots stay frozen during the final pass")
         let export: SlotExport = export ?? SlotExport(slots, from: store)
         self.export = export
         if isFrozen, !isFinal {
@@ -83,6 +84,7 @@ final class SlotCopy {
                 guard !store.hasFailed, !export.hasFailed else { return .abort }
                 // The first chunk opens the move in the target.
                 guard !chunk.isEmpty || sentChunks == 0 else { break }
+                assert(!isVerifying, "no chunk follows verify")
                 send(.copy(id: id, chunk: sentChunks), chunk)
                 sentChunks += 1
             }
@@ -93,6 +95,7 @@ final class SlotCopy {
             send(.verify(id: id, chunks: sentChunks, digest: export.digest))
         }
         guard unansweredCount == 0 else { return .wait(until: deadline) }
+        assert(isVerifying == isFinal, "slots are released only after the target has verified them")
         guard !isFinal else { return .release }
         // If the writers are faster than the copy, each further pass would only lengthen the pause.
         let isFallingBehind: Bool =
@@ -107,6 +110,7 @@ final class SlotCopy {
     private func send(_ step: MoveStep, _ chunk: [UInt8] = []) {
         sentBytes += chunk.count
         unansweredCount += 1
+        assert(unansweredCount <= window, "the steps in flight fit into the window")
         calls.call(target.group, on: target.node, KVCommand(step, chunk)) { [weak self] reply in
             guard let self else { return }
             unansweredCount -= 1

@@ -61,6 +61,7 @@ final class LockedPipeline: PipelineReceiver {
 
     /// Sends what has not been answered. A group redirects it if the route or the users have changed.
     private func send() {
+        assert(missingCount == 0, "an attempt starts only after the previous one is answered")
         guard let owners = operation.table?.map.owners else { return finish() }
         missingCount = 1
         for (index, part) in pipeline.parts.enumerated() where !lostGroups.contains(part.group) {
@@ -121,6 +122,7 @@ final class LockedPipeline: PipelineReceiver {
     }
 
     private func noteAnswer(to request: RoutedRequest) {
+        assert(!isAnswered[request.position], "each request is answered once")
         isAnswered[request.position] = true
         answeredEnd = max(answeredEnd, request.position + 1)
     }

@@ -69,7 +69,13 @@ final class PipelineLocker {
     }
 
     private func lock(_ indexes: Range<Int>, waits: Bool, then body: @escaping () -> Void) {
+        assert(
+            locks[indexes.lowerBound...].allSatisfy { $0 == nil },
+            "a pipeline requests a lock only while it holds none in that or a higher group")
         guard !indexes.isEmpty else {
+            assert(
+                locks.allSatisfy { $0 != nil },
+                "commands are sent only after all groups have locked")
             hasFinished = true
             return body()
         }

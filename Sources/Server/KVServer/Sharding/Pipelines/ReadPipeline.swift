@@ -140,6 +140,7 @@ final class ReadPipeline: PipelineReceiver {
     }
 
     private func deliver() {
+        assert(keptCount == replies.count, "every read has replaced its placeholder reply")
         let (router, id): (ReplyRouter, ConnectionID) = (
             pipeline.router.links.replyRouter, pipeline.router.connection.id
         )

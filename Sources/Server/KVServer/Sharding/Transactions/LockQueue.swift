@@ -220,6 +220,7 @@ final class LockQueue {
     }
 
     private func admit(_ entry: Entry) -> Step? {
+        assert(entry.isWaiting && !entry.isRemoved, "a request starts or fails only once")
         // Its coordinator then releases the locks in other groups, which drain at the same time.
         if case .step(takesLocks: true, _) = entry.kind,
             member.now < drainsUntil
@@ -259,6 +260,7 @@ final class LockQueue {
             return .done
         }
         if !exchange(&entry.hasWaited, with: true) {
+            assert(waiting[entry.ticket.client.id] == nil, "a client has one waiting request")
             waitCount += 1
             waiting[entry.ticket.client.id] = entry
             add(entry)
@@ -352,6 +354,7 @@ final class LockQueue {
     }
 
     private func add(_ entry: Entry) {
+        assert(entry.number == .max, "a request keeps its position in the queue")
         entry.number = (entries.last?.number ?? 0) + 1
         entries.append(entry)
         if entry.keys.footprint != nil { ofPipelines.append(entry) }
@@ -387,5 +390,7 @@ final class LockQueue {
         for key in keys where claims[key]?.isRemoved == true { claims[key] = nil }
         sweep(keys, in: &byKey)
         sweep(removed.flatMap(\.keys.wholeSlots), in: &bySlot)
+        assert(!entries.isEmpty || waiting.isEmpty && claims.isEmpty, "no stale waiter or claim")
+        assert(!entries.isEmpty || byKey.isEmpty && bySlot.isEmpty, "no stale index entry")
     }
 }

@@ -13,6 +13,17 @@ final class TransactionAttempt {
         case failed(GroupNumber, GroupOperation.Answer)
     }
 
+    /// The progress of the current round. Only assertions read it.
+    private enum Phase {
+        case preparing
+        /// `decide` may be in the home's log, so the coordinator must neither abort nor commit.
+        case deciding
+        /// The home has answered `decide` without recording a decision.
+        case undecided
+        case committing
+    }
+
+    private var phase: Phase = .preparing
     private let operation: GroupOperation
     private var plan: TransactionPlan
     private let owners: SlotOwners
@@ -60,11 +71,20 @@ final class TransactionAttempt {
     // MARK: Before the decision
 
     private func prepare(_ rounds: ArraySlice<[Int]>, waits: Bool) {
+        assert(phase == .preparing, "no prepare follows the decide of its round")
         guard let round = rounds.first else {
             previousID = nil
             guard plan.combinedReads.isEmpty || !plan.layout.combined.isEmpty else {
                 return combineReads()
             }
+            assert(
+                plan.parts.indices.dropFirst().allSatisfy {
+                    prepared.contains($0) && participants[$0] != nil
+                },
+                "decide is sent only after every participant has prepared")
+            assert(
+                !waits || prepared.contains(0) || holdsNoLock(above: 0),
+                "decide waits for locks only in ascending order of groups")
             do throws(KVError) {
                 return decide(
                     try plan.decide(
@@ -74,6 +94,10 @@ final class TransactionAttempt {
                 return fail(0, .value(StepOutcome.ended(.error(error)).reply))
             }
         }
+        assert(!round.contains { prepared.contains($0) }, "each part is prepared once per round")
+        assert(
+            !waits || round.count == 1 && holdsNoLock(above: round[0]),
+            "prepare waits for locks in one group at a time, in ascending order")
         prepared += round
         operation.gather(round) { index, done in
             send(plan.prepare(index, id, waits: waits), for: plan.parts[index], completion: done)
@@ -96,6 +120,11 @@ final class TransactionAttempt {
         }
     }
 
+    /// True if waiting for a lock in this part's group cannot deadlock.
+    private func holdsNoLock(above index: Int) -> Bool {
+        prepared.allSatisfy { plan.parts[$0].group <= plan.parts[index].group }
+    }
+
     /// Reads while all keys are locked. The decision then shows that no lock was released meanwhile.
     private func combineReads() {
         ReadCombiner(plan: plan, owners: owners, operation: operation, onFailure: fail).start {
@@ -107,6 +136,8 @@ final class TransactionAttempt {
 
     /// The home has locked its keys for the next round.
     private func begin(_ round: CallRound) {
+        assert(phase == .undecided, "a new round begins only after the home has ended the last")
+        phase = .preparing
         cover(.nextRoundBegan)
         plan.begin(round)
         (previousID, id, prepared) = (id, id.next, [0])
@@ -117,9 +148,13 @@ final class TransactionAttempt {
 
     /// The step is sent once. A link and a member each deliver it at most once, so a refusal is final.
     private func decide(_ step: TransactionStep, isEmpty: Bool = false) {
+        assert(phase == .preparing, "decide is sent once per round")
+        assert(previousID == nil, "the previous round's locks are replaced before decide")
+        phase = .deciding
         operation.onDisconnect = { [self] in abandon() }
         send(step, for: plan.parts[0], isEmpty: isEmpty, hasScripts: plan.hasScripts && !isEmpty) {
             [self] answer in
+            assert(phase == .deciding, "decide is answered once")
             let outcome: StepOutcome? = answer.value.flatMap(StepOutcome.init)
             // A reply that cannot be read may be a decision, so the commands must not run again.
             let isUnknown: Bool =
@@ -130,6 +165,7 @@ final class TransactionAttempt {
                 cover(.decideInDoubt)
                 return completion(.done(inDoubt(ErrorText.undecided(plan.parts[0].group))))
             }
+            if case .decided = outcome { phase = .committing } else { phase = .undecided }
             switch outcome {
             case .decided(let commits, let reply):
                 operation.restartDeadline()
@@ -156,6 +192,9 @@ final class TransactionAttempt {
     }
 
     private func abort() {
+        assert(
+            phase == .preparing || phase == .undecided,
+            "the coordinator never aborts a transaction that the home may have decided")
         operation.onDisconnect = nil
         if let previous = previousID.take() {
             for part in plan.parts.dropFirst() {
@@ -173,6 +212,7 @@ final class TransactionAttempt {
         _ commits: [TransactionStep.Commit], replies: [KVReply?], missing: [Int], own: KVReply,
         toLeaders: Bool
     ) {
+        assert(phase == .committing, "participants commit only after the home has decided")
         let owners: SlotOwners = operation.table?.map.owners ?? owners
         operation.gather(missing) { index, done in
             let command: KVCommand = KVCommand(TransactionStep.commit(commits[index]))

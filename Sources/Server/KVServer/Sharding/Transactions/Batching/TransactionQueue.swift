@@ -61,6 +61,7 @@ final class TransactionQueue {
                 continue
             }
             let router: ConnectionRouter = idleRouters.popLast() ?? makeRouter()
+            assert(router.operation == nil, "an internal connection runs one batch at a time")
             TransactionBatch(members, on: router) { [weak self] outcomes in
                 self?.idleRouters.append(router)
                 self?.finish(members, with: outcomes, in: lane)
@@ -99,6 +100,7 @@ final class TransactionQueue {
             {
                 break
             }
+            assert(next.shape == (members.first ?? next).shape, "a batch has only one shape")
             members.append(next)
         }
         lane.waiting.removeFirst(members.count + withdrawn.count)
@@ -113,6 +115,7 @@ final class TransactionQueue {
     private func finish(
         _ members: [QueuedTransaction], with outcomes: TransactionBatch.Outcomes, in lane: Lane
     ) {
+        assert(outcomes.results.count == members.count, "every member is answered or queued again")
         lane.waiting.insert(
             contentsOf: zip(members, outcomes.results).filter { $1 == nil }.map(\.0), at: 0)
         // Otherwise each would wait for the timeouts of all before it.
