@@ -51,7 +51,8 @@ struct MoveTarget {
         else { throw .outdatedStep }
         guard move.stage == .ready else { return FinishedWork(reply: .ok) }
         let database: UInt8 = handover.slots.database
-        // The transaction has already dealt with these keys in the source.
+        // Wait while a transaction locks the whole database. It has handled these keys in the source, and must not see
+        // them again.
         guard !state.transactions.locks.locksAll(of: database) else { throw .slotsHaveTransactions }
         let isForeign: Bool =
             database == 0

@@ -59,7 +59,7 @@ package final class SlotExport {
     package var hasFailed: Bool { lease?.hasFailed == true || changes?.wereAllReplaced == true }
     private let allocator: SlabAllocator
     private let removedNodes: RemovedNodes
-    /// Those at the start of the move, so that all passes send a key in the same way.
+    /// The store's semantics at the start of the move, so that all passes send a key in the same way.
     private let semantics: Semantics
 
     /// Starts the first pass.

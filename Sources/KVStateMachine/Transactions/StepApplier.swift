@@ -186,6 +186,8 @@ struct StepApplier {
     }
 
     /// Ends a transaction that has changed nothing. A failed `WATCH` is recorded, so that a retry gets the same reply.
+    ///
+    /// If the home needs another round, it locks its keys under the next id.
     func end(_ step: TransactionStep.Decide, with failure: StepOutcome, in store: borrowing KVStore)
         -> KVReply
     {

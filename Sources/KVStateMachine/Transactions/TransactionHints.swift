@@ -6,7 +6,7 @@ package struct TransactionHints {
     package var wholeKeys: [DatabaseKey] = []
     /// The reply to ``KeyChoice/survey()``.
     package var survey: [KVReply]?
-    /// What a ``PopBatch`` relies on.
+    /// The conditions on key lengths under which a ``PopBatch`` has assigned its pops.
     var conditions: [KeyCondition] = []
     /// True if all nodes have ``StoreFeature/remoteCalls``.
     package var hasRemoteCalls: Bool = false

@@ -166,7 +166,7 @@ package struct TransactionPlan {
                 requests: hints.hasRemoteCalls ? hints.requests : nil))
     }
 
-    /// Asks the home whether an earlier attempt has succeeded, and so caused a participant's refusal.
+    /// Makes a `decide` without commands, which returns the retry record of an earlier attempt, or else `refusal`.
     package func confirm(_ refusal: KVReply, _ id: TransactionID, as identity: RetryIdentity)
         -> TransactionStep
     {

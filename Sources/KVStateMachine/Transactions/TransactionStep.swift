@@ -4,7 +4,7 @@ import Raft
 
 /// Identifies one attempt of a transaction across groups.
 package struct TransactionID: Hashable, Comparable, Sendable {
-    /// About the cluster time of its start, in milliseconds. Only its order matters.
+    /// The approximate cluster time at which the attempt started, in milliseconds. It is only used to order ids.
     package let time: UInt64
     package let nonce: UInt64
 
@@ -69,7 +69,8 @@ package enum TransactionStep: Sendable {
         package let identity: RetryIdentity
         /// The checksum of the client's command, if it has a token.
         let digest: UInt64
-        /// Set if a participant has refused. It is the reply, unless there is a retry record.
+        /// A participant's refusal, if there was one. The home replies with it, unless a retry record has an earlier
+        /// attempt's reply.
         let refusal: KVReply?
         /// As in the `prepare` steps, without the questions.
         var round: CallRound?
@@ -97,7 +98,8 @@ package enum TransactionStep: Sendable {
         /// The time of the decision, on the participant's clock.
         let time: Int64
         var results: [KeyResult] = []
-        /// What the home has run on stand-ins, as a `MULTI` block.
+        /// The commands that the home has run on stand-ins, as a `MULTI` block. The participant repeats them on the
+        /// real values.
         var replays: KVCommand = KVCommand(atomically: [])
         /// True if the resolver sends this step in place of the coordinator, which may ask for the reply later.
         package var isRecovery: Bool = false
@@ -154,7 +156,7 @@ package enum StepOutcome {
     /// The transaction has ended in this group with a reply for the client. All other groups have to abort.
     case ended(KVReply)
     case aborted
-    /// The answer to an `abort` that came too late.
+    /// The home has refused an `abort`, because it has already decided to commit.
     case alreadyDecided
     /// The id has already ended in this group, or its time is not above `floor`.
     case outdated(floor: UInt64)

@@ -35,7 +35,8 @@ package final class TransactionTable {
     var chains: BrokenChains = BrokenChains()
     /// The number of prepares and decisions so far.
     var startCount: UInt64 = 0
-    /// The latest move that has had to wait for transactions. Its slots take no new ones.
+    /// The id of the latest move whose `freeze` has found open transactions. Its slots accept no new locks while it is
+    /// copying.
     package internal(set) var drainingMove: UInt32 = 0
     /// A running checksum of the changes, which stands for the table in the state hash. It is 0 until the first.
     package private(set) var history: UInt64 = 0

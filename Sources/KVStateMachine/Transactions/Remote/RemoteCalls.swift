@@ -16,7 +16,7 @@ final class RemoteCalls {
     private(set) var byteCount: Int = 0
     private var askedBytes: Int = 0
 
-    /// True if there is no point in running further commands.
+    /// True if the recorded calls have reached their size limit, so the round should stop.
     var isFull: Bool {
         byteCount > TransactionLimits.replayedBytes
             || askedBytes > TransactionLimits.shippedBytes / 2

@@ -50,7 +50,7 @@ final class RemoteKey {
         return answer
     }
 
-    /// Makes all calls so far a part of the ``question``.
+    /// Adds all calls so far to the ``question``, so that the key's group answers them in the next round.
     func ask() { (askedCount, unaskedBytes) = (calls.count, 0) }
 
     /// Call it when the stand-in has been removed, or created again.

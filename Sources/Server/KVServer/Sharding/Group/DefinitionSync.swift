@@ -33,7 +33,8 @@ final class DefinitionSync {
         let arguments = unsafe UnsafeRawBufferPointer(rebasing: bytes[LogCommand.headerBytes...])
         let names: [String] = unsafe Definitions.scriptNames(in: command, arguments)
         if switchboard.directoryIndex.load(ordering: .acquiring) < wanted.value {
-            // A script that the group may evict could have been loaded since, so it counts only after the timeout.
+            // This node's directory lags, and may miss a `SCRIPT LOAD`. So an evictable copy of a script suffices only
+            // after the timeout.
             let mayWait: Bool = member.now < wanted.since + Self.timeout
             let isComplete: Bool = member.node.inspect { store in
                 ticket.route.definitions == DefinitionsStamp(version: store.definitionsVersion)

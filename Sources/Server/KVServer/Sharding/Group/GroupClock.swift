@@ -15,9 +15,10 @@ struct GroupClock {
     private var cluster: (hasOffsets: Bool, isStandby: Bool)?
     /// The directory's origin that was published last, and its log index then.
     private var published: (origin: Int64, index: LogIndex)?
-    /// Since when the clocks have not been as expected, and the directory's commit index then.
+    /// When the clocks began to differ from the published or logged relation, and the directory's commit index at that
+    /// time.
     private var mismatch: (since: UInt64, index: LogIndex)?
-    /// The latest offset, if it differs from the logged one, and since when each reading has confirmed the one before.
+    /// A measured offset that differs from the logged one, and since when the measurements have agreed on it.
     private var candidate: (offset: Int64, since: UInt64)?
 
     /// Smaller offsets are not logged. A follower's clock is behind its leader's by the network delay, which must stay below this.
@@ -28,7 +29,7 @@ struct GroupClock {
     /// Call it in each iteration of the directory's back end.
     mutating func publish(to shared: DirectoryClock, from backEnd: BackEnd) {
         let member: MemberState = backEnd.member
-        // A replica that rebuilds its state passes through old settings.
+        // Publish nothing while the replica replays its log, because it then applies outdated clock settings.
         guard backEnd.hasCaughtUp, member.status?.wallClockOffset != nil,
             member.appliedIndex >= published?.index ?? .zero
         else { return }
@@ -114,7 +115,7 @@ struct GroupClock {
         backEnd.admin.clock.directoryLead = time - lead - member.clientTime
         var setting: ClockSetting = member.clock
         let error: Int64 = abs(offset - setting.offset)
-        // A thread may have been paused between reading two clocks. That explains seconds, so a small offset has to last.
+        // A pause between reading two clocks can look like an offset of seconds, so a small offset must persist.
         // Confirming begins below the tolerance, so that commands do not wait for it when clocks drift apart.
         let since: UInt64? = previous.flatMap {
             abs(offset - $0.offset) <= Self.precision ? $0.since : nil

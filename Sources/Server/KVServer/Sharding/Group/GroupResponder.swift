@@ -20,7 +20,7 @@ final class GroupResponder {
     /// The nodes that want the keyspace events, and until when in milliseconds.
     private var listeners: [(node: MemberID, until: UInt64)] = []
 
-    /// The asking node has given up by then.
+    /// The time after which the asking node no longer waits for an answer, in milliseconds.
     private static var timeout: UInt64 { GroupCalls.timeout }
 
     init(_ group: GroupNumber, _ backEnd: BackEnd, _ calls: GroupCalls, _ switchboard: Switchboard)
@@ -208,7 +208,8 @@ final class GroupResponder {
         let deadline: UInt64 = member.now + UInt64(barrier.milliseconds)
         backEnd.writes.append(own: KVCommand(MoveStep.hold(barrier))) { [weak self] reply in
             guard let self, reply == .ok else { return answer(nil) }
-            // Another group's snapshot could have the decision for a lock.
+            // Refuse while a lock exists. The home's snapshot could include the transaction, and this one would lack
+            // its commit.
             guard backEnd.locks.table?.locks.isEmpty != false else { return answer(nil) }
             member.node.takeSnapshot()
             awaitSnapshot(from: member.appliedIndex, until: deadline, answer)

@@ -94,7 +94,7 @@ final class GroupService {
     @inline(__always)
     func receive() {
         let messages: [GroupMessage] = inbox.take()
-        // After the messages are taken, so that the levels show every deletion that their senders have seen.
+        // Read memory use after taking the messages, so that it reflects every deletion that their senders saw.
         memory.beginIteration()
         if group != .directory {
             clock.align(backEnd, with: switchboard.directoryClock)
@@ -115,7 +115,7 @@ final class GroupService {
         if now >= calls.nextTimeout { calls.expire() }
         if follower.nextCheck != .max { follower.resume { backEnd.member.regions?.stepEnded() } }
         if now >= mover.nextCheck { mover.advance() }
-        // A backup must not have a step without the earlier step in another group that has caused it.
+        // Do not resolve during a barrier, or the backup could have a step without its cause in another group.
         if now >= resolver.nextCheck {
             resolver.advance(
                 mayAct: backEnd.view.isLeader && backEnd.hasCaughtUp && isListed && !gate.isClosed
@@ -324,7 +324,7 @@ final class GroupService {
     private func relayMarkers(of slots: GroupSlots?, isNext: Bool) {
         let old: [MoveMarker] = exchange(&markers, with: MoveMarker.all(in: slots))
         for marker in markers where !old.contains(marker) {
-            // The move in a snapshot may be so old that its release is forgotten.
+            // Skip a move found in a snapshot. It may be so old that listeners have forgotten its release.
             if case .owned = marker, !isNext { continue }
             if gate.isClosed {
                 gate.postpone { [responder] in responder.relay(marker) }

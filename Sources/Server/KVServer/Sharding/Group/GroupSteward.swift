@@ -14,7 +14,7 @@ struct GroupSteward {
     private let switchboard: Switchboard
     /// The time in milliseconds before which no further step is proposed.
     private var pausedUntil: UInt64 = 0
-    /// The same for the definitions.
+    /// The time in milliseconds before which no further update of the definitions is proposed.
     private var nextUpdate: UInt64 = 0
     /// When this member became the leader, or last tried to hand over; nil if it does not lead.
     private var leadsSince: UInt64?
@@ -66,7 +66,8 @@ struct GroupSteward {
             return true
         }
         let isUpdating: Bool = updateDefinitions()
-        // The first report opens the group for clients, whose writes must not have a single copy.
+        // The first leader report opens the group for clients. A repaired group waits for most of its voters, so that
+        // writes are replicated.
         let mayOpen: Bool =
             !isUpdating
             && (record.repair == nil || 2 * roster.plannedVoterCount > record.placement.nodes.count)
@@ -74,7 +75,8 @@ struct GroupSteward {
             changes.propose(.leader(group: group, node: table.node, term: status.term.rawValue))
             return true
         }
-        // After a release, the directory closes a move only when this group owns the slots. So this one was aborted.
+        // The directory has closed this move, yet the keys are still staged. A released move is closed only after
+        // `own`, so it was aborted.
         if let incoming = slots.incoming, incoming.isOpen, incoming.id <= table.map.lastMove,
             !table.map.moves.contains(where: { $0.id == incoming.id })
         {

@@ -8,7 +8,7 @@ internal import SwiftRaftNumerics
 struct MessageRelay {
     let calls: GroupCalls
 
-    /// A message for a slot that is moving is sent again so often, as a client's command is.
+    /// How many times a message for a moving slot is sent, which matches the retries of a client's command.
     private static var attempts: Int { 30 }
 
     /// Passes on the messages that are for other groups. The store may be in the middle of their entry.

@@ -40,7 +40,8 @@ struct ReplicaChanger {
         }
         let isReporting: Bool = reportVoters(roster)
         if let node = roster.nodeWithoutMember {
-            // Adding the node again would replace the member that a slow directory is about to record.
+            // Wait while the directory is still recording this node's new member. Adding the node again would replace
+            // that member.
             if !changes.isAddingReplica(on: node), beginStep() {
                 add(node, to: record.id, reportsVotes: roster.table.supportsHealing)
             }
@@ -76,7 +77,7 @@ struct ReplicaChanger {
         return .time
     }
 
-    /// - Returns: True if the map lacks a vote.
+    /// - Returns: True if the map does not yet record some planned member as a voter.
     private func reportVoters(_ roster: Roster) -> Bool {
         guard roster.table.supportsHealing, roster.status.configuration?.change == nil else {
             return false

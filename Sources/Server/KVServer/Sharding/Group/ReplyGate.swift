@@ -10,7 +10,8 @@ struct ReplyGate {
 
     private enum State {
         case open
-        /// The barrier was applied in this iteration, whose time may be from before the barrier was sent.
+        /// The barrier was applied in this iteration. Its timeout starts in the next, because this iteration's time may
+        /// precede the barrier.
         case closing
         case closed
         /// The barrier has timed out, and is still in the state.
@@ -41,7 +42,7 @@ struct ReplyGate {
         postponed.append(body)
     }
 
-    /// Takes the barrier of the applied state.
+    /// Closes or opens the gate to match the barrier in the applied state.
     mutating func observe(_ new: BackupBarrier?) {
         guard new != barrier else { return }
         release()

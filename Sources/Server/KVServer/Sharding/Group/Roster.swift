@@ -50,10 +50,10 @@ struct Roster {
         if areRunning,
             let marked = planned.first(where: { $0.state == .leaving || $0.state == .lost })
         {
-            // An older map cannot take its mark back, so the member is replaced.
+            // Before self-healing, a replica cannot return from `leaving` or `lost`, so the member is replaced.
             return table.supportsHealing || members.count == 1 ? [] : [marked.member]
         }
-        // A voter that is down may have to come back while a planned one is down too.
+        // Keep the old voters while a planned member is down, because the group may need them for a majority.
         return others.filter {
             areRunning || !status.voters.contains($0)
                 || isComplete && status.node(of: $0).flatMap(table.map.node) == nil

@@ -17,7 +17,7 @@ package struct MoveLimits: Sendable {
 final class SlotCopy {
     /// What the source has to do next.
     enum Need {
-        /// Until a chunk is acknowledged, or at most until this time in milliseconds.
+        /// Wait until a chunk is acknowledged, or at most until this time in milliseconds.
         case wait(until: UInt64)
         case freeze, release, abort
     }
@@ -45,7 +45,7 @@ final class SlotCopy {
         slots.database != 0 && (passCount > 1 || isFinal) ? 8 : 1
     }
     private var window: Int { 4 * chunksPerIteration }
-    /// Under steady writes the passes do not get shorter.
+    /// The number of passes is limited, because under steady writes they never get short enough.
     private var maximumPasses: Int { slots.database == 0 ? 4 : 16 }
     private static var keysPerChunk: Int { 4096 }
     /// How long frozen slots wait for a target that does not answer.

@@ -30,7 +30,8 @@ final class SlotMover {
     private var reportedMove: UInt32 = 0
 
     private static var retryMilliseconds: UInt64 { 100 }
-    /// The age of a transaction from which a move lets other transactions use its slots again.
+    /// The age at which an open transaction counts as stalled. The move then stops blocking new transactions on its
+    /// slots.
     private static var drainMilliseconds: Int64 { 1500 }
 
     init(_ group: GroupNumber, _ backEnd: BackEnd, _ calls: GroupCalls) {
@@ -53,7 +54,7 @@ final class SlotMover {
             member.view.isLeader || copy != nil, !member.isStandby, calls.table?.isStandby == false
         else { return copy = nil }
         guard !isBusy else { return }
-        // A release carries the group's offset.
+        // `release` records the group's clock offset for the target, so wait until the logged offset is correct.
         guard !member.awaitsAlignment else { return nextCheck = member.now + 10 }
         isBusy = true
         // A read runs between commands, and after everything that this member has had a reply to.
@@ -119,7 +120,10 @@ final class SlotMover {
         }
     }
 
-    /// A first attempt that meets transactions keeps new ones from the slots. The second follows when they have ended.
+    /// Freezes the slots once they have no open transactions.
+    ///
+    /// If they have some, the first `freeze` fails, but blocks new transactions. A second `freeze` follows when the
+    /// open ones have ended.
     private func freeze(_ move: GroupSlots.Outgoing, _ store: borrowing KVStore) {
         guard let table = store.transactions, let oldest = table.oldestTime(in: move.slots) else {
             return propose(.freeze(id: move.id))

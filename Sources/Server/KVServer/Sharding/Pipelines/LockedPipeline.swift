@@ -12,12 +12,12 @@ final class LockedPipeline: PipelineReceiver {
     private let locker: PipelineLocker
     private let replies: ReplyRouter
     private let connection: ConnectionID
-    /// How many of the requests run.
+    /// How many of the leading requests this pipeline runs. A group lowers it if their replies would be too long.
     private var count: Int
-    /// By position. No request from `answeredEnd` on has been answered.
+    /// Indexed by position in the pipeline. No request from `answeredEnd` on has been answered.
     private var isAnswered: [Bool]
     private var answeredEnd: Int = 0
-    /// The answers that the current attempt waits for.
+    /// The number of answers that the current attempt still waits for.
     private var missingCount: Int = 0
     private var attempt: UInt8 = 0
     /// The groups that have given up their lock.
@@ -36,7 +36,8 @@ final class LockedPipeline: PipelineReceiver {
 
     func start() {
         pipeline.router.pipeline = self
-        // Each answer precedes that for the lock, which takes the same link.
+        // Each group answers this before it grants the lock, because both requests use one link. So `count` is final by
+        // then.
         for part in pipeline.parts {
             pipeline.measure(part, on: operation.link(to: part.group, toLeader: true)) { [self] in
                 count = min(count, $0)
@@ -99,7 +100,9 @@ final class LockedPipeline: PipelineReceiver {
         operation.pause(send)
     }
 
-    /// A command without its lock can run later, unless that would put it behind a later command.
+    /// Ends the pipeline, and returns the unanswered requests at its end to the router.
+    ///
+    /// An unanswered request before an answered one is refused, because running it now would reorder the two.
     private func finish() {
         locker.release(from: 0)
         for part in pipeline.parts {

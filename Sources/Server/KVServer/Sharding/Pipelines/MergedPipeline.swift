@@ -7,7 +7,7 @@ import Raft
 struct MergedPipeline {
     let pipeline: Pipeline
 
-    /// For each group. It is well below what a participant keeps if the resolver commits first.
+    /// The limit on each group's replies. It is well below what a participant keeps if the resolver commits first.
     private static var replyBytes: Int { 1 << 20 }
 
     /// True if a request does the same inside `MULTI` as alone, and ships no more there.

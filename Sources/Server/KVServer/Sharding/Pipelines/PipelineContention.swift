@@ -4,7 +4,8 @@
 ///
 /// Pipelines with a common key take their locks one after the other. Commands without locks share rounds and log entries.
 struct PipelineContention {
-    /// Up to how many commands a pipeline takes no locks, and until when, in milliseconds.
+    /// Lets pipelines of at most `count` commands skip locking, and run command by command, until a time in
+    /// milliseconds.
     struct Bypass {
         var count: Int = 0
         var until: UInt64 = 0
@@ -14,11 +15,11 @@ struct PipelineContention {
         }
     }
 
-    /// The slots of their connections. Only counted.
+    /// The indexes of the connections whose pipelines have met a lock. The set is never iterated.
     private var waiting: Set<UInt32> = []
     private var bypass: Bypass = Bypass()
 
-    /// About how many rounds each waiting pipeline stands for, with those of other front ends.
+    /// The estimated round trips of delay that each waiting pipeline adds, allowing for those of other front ends.
     private static var roundsPerPipeline: Int { 8 }
     private static var leastWaiting: Int { 3 }
     private static var milliseconds: UInt64 { 2000 }

@@ -3,12 +3,14 @@
 import KVStateMachine
 import Raft
 
-/// Finds the locks of pipelines that have stalled, on a group's leader. Their end needs no other group.
+/// Finds the locks of stalled pipelines, on a group's leader. Such a lock has no home group, so the leader may abort it
+/// by itself.
 struct PipelineLockExpiry {
     /// When each lock's use count last changed, in milliseconds. Only looked up.
     private var progress: [TransactionID: (useCount: Int, time: UInt64)] = [:]
 
-    /// Longer than the ``PipelineLocker`` takes, and shorter than other commands wait in the ``LockQueue``.
+    /// How long a lock may stay unused, in milliseconds. It lies between the timeouts of ``PipelineLocker`` and
+    /// ``LockQueue``.
     private static var timeout: UInt64 { 2000 }
     private static var timeoutWithoutCoordinator: UInt64 { 300 }
 

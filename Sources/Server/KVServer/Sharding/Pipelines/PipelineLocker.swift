@@ -7,7 +7,7 @@ import Raft
 ///
 /// It asks all groups at once. It waits for a lock only while it holds none in a higher group, so there is no deadlock.
 final class PipelineLocker {
-    /// By part; nil if it is certainly not held.
+    /// The lock in each group, indexed like the pipeline's parts; nil if that lock is certainly not held.
     private(set) var locks: [PipelineLock?]
 
     private let pipeline: Pipeline
@@ -18,7 +18,7 @@ final class PipelineLocker {
     private var deadline: UInt64 = 0
     private var hasFinished: Bool = false
 
-    /// How long one group can keep the keys of others locked, in milliseconds.
+    /// How long to wait for one group's lock while keys are locked in other groups, in milliseconds.
     private static var timeout: UInt64 { 1000 }
 
     init(_ pipeline: Pipeline) {
@@ -44,7 +44,7 @@ final class PipelineLocker {
         lock(locks.indices, waits: false, then: body)
     }
 
-    /// Releases a lock behind the commands that have been sent on a link.
+    /// Sends the `abort` of a lock on the link that has carried the commands, so that it is applied after them.
     func unlock(
         _ index: Int, by owners: SlotOwners, on link: GroupLink, completion: @escaping () -> Void
     ) {

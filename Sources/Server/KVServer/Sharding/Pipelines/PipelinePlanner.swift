@@ -11,7 +11,8 @@ package enum ProxyOrder: String, CaseIterable, Sendable {
     case key
 }
 
-/// Finds the waiting requests of a connection that take fewer rounds together, and owns the limit on their number.
+/// Chooses the queued requests of a connection that need fewer round trips as a pipeline than one by one, and limits
+/// their number.
 struct PipelinePlanner {
     enum Method {
         /// See ``ReadPipeline``, ``LockedPipeline`` and ``MergedPipeline``.
@@ -110,14 +111,15 @@ struct PipelinePlanner {
     /// The size of consecutive requests.
     private struct Extent {
         var count: Int = 0
-        /// How many rounds they take one after the other.
+        /// How many round trips the requests would take without a pipeline.
         var rounds: Int = 0
         var group: GroupNumber?
         var longestWrite: Int = 0
         var longReplies: Int = 0
 
         /// - Parameter next: nil for several groups.
-        /// - Returns: False if the requests could read too much of what they have written, which no group can measure.
+        /// - Returns: False if reads of the pipeline's own writes could give too long replies. No group can measure
+        ///   those in advance.
         mutating func add(_ request: RoutedRequest, to next: GroupNumber?) -> Bool {
             if request.isWrite { longestWrite = max(longestWrite, request.bytes.count) }
             if request.mayHaveLongReply { longReplies += 1 }

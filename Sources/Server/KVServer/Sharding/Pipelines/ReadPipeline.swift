@@ -9,11 +9,11 @@ final class ReadPipeline: PipelineReceiver {
 
     private let pipeline: Pipeline
     private let operation: GroupOperation
-    /// By position. Encoded replies refer to `payload`.
+    /// Indexed by position in the pipeline. An encoded reply is a range of `payload`.
     private var replies: [Reply]
     private var payload: [UInt8] = []
     private var keptCount: Int = 0
-    /// The reads without a reply, and one for the first stamps.
+    /// The number of unanswered reads, plus 1 until the first stamps have arrived.
     private var missingCount: Int
     private var links: [GroupLink] = []
     /// For each part, its keys as arguments, and their first stamp. Stale reads have none.
@@ -94,7 +94,7 @@ final class ReadPipeline: PipelineReceiver {
 
     private func stamp(_ index: Int, _ done: @escaping (GroupOperation.Answer) -> Void) {
         let part: Pipeline.Part = pipeline.parts[index]
-        // That of the whole group saves checking each key, but fails while any slot is frozen.
+        // A route for the whole group saves checking each key's slot, but is rejected while any slot is frozen.
         let route: SlotRoute =
             operation.table?.map.moves.isEmpty == true
             ? SlotRoute(slot: SlotRoute.wholeGroup, epoch: pipeline.owners.digest(of: part.group))
@@ -108,7 +108,8 @@ final class ReadPipeline: PipelineReceiver {
         missingCount -= 1
         guard missingCount == 0 else { return }
         guard !isTooLong else {
-            // Such replies take longer than a round.
+            // If a few replies exceed the limit, sending each takes longer than a round trip, so a pipeline gains
+            // nothing.
             for request in pipeline.requests { request.runsAlone = keptCount < 32 }
             pipeline.router.planner.shorten(to: keptCount / 2)
             return pipeline.end(resuming: pipeline.requests)
@@ -119,7 +120,8 @@ final class ReadPipeline: PipelineReceiver {
         operation.gather(keys.indices, stamp) { [self] in if check($0) { deliver() } }
     }
 
-    /// - Returns: True if the stamps equal the first ones. Otherwise the reads have been handed on.
+    /// - Returns: True if the stamps equal the first ones. Otherwise the reads now run under locks, or have returned to
+    ///   the router.
     private func check(_ answers: [GroupOperation.Answer]) -> Bool {
         for (index, answer) in answers.enumerated() {
             switch answer {

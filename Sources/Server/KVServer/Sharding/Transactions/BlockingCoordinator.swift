@@ -13,12 +13,12 @@ final class BlockingCoordinator {
     private let request: RoutedRequest
     private let logged: LogCommand
     private var command: KVCommand
-    /// In milliseconds; the maximum for never.
+    /// When the command times out, in milliseconds; `UInt64.max` if it has no timeout.
     private let deadline: UInt64
     /// The groups that it waits in, and the map that they were chosen by.
     private var waitingGroups: Set<GroupNumber> = []
     private var owners: SlotOwners?
-    /// Counts the times that it has left all queues.
+    /// Rises when a move makes the command queue again, so that answers to the earlier requests are ignored.
     private var generation: Int = 0
     /// True while the command runs, or during a pause.
     private var isBusy: Bool = false
@@ -30,7 +30,7 @@ final class BlockingCoordinator {
     }
 
     func start() {
-        // A client that has ended its input still gets what is there.
+        // A client that has closed its sending side cannot block, but still gets an element that is already there.
         guard !operation.router.connection.isClosing else { return run(isLast: true) }
         let choice: KeyChoice? = KeyChoice(command)
         if choice?.isPop == true,
@@ -98,7 +98,7 @@ final class BlockingCoordinator {
                 guard sent == generation else { return }
                 waitingGroups.remove(group)
                 guard !isBusy else { return }
-                // After a long wait, a redirection belongs to another move.
+                // A redirect after a long wait comes from a new move, so it gets a new retry deadline.
                 if operation.now - time > ConnectionRouter.retryTimeout / 4,
                     operation.isServing(group)
                 {
@@ -133,7 +133,9 @@ final class BlockingCoordinator {
             ? operation.end(with: [operation.refusal(by: group)]) : operation.pause(body)
     }
 
-    /// The keys have to be empty and unlocked at one time. A pop finds that out by a read, and a move needs one of its own.
+    /// Confirms that the keys are empty and unlocked at one point in time, before the client gets a null reply.
+    ///
+    /// A pop does that in its own survey. A command such as `BLMOVE` needs a separate `EXISTS`.
     private func timeOut() {
         guard KeyChoice(command) == nil,
             let exists = try? KVCommand(

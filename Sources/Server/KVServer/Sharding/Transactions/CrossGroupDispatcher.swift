@@ -21,7 +21,7 @@ enum CrossGroupDispatcher {
         if case .other(.revisions(_, let keys, _)) = request.details {
             return watch(keys, operation)
         }
-        // Reading it has already held up the other clients in this iteration.
+        // Parsing a long request has taken much of this event-loop iteration, so plan it in a later one.
         if request.isLong, request.slots.isEmpty {
             return operation.pause { coordinate(request, in: operation) }
         }

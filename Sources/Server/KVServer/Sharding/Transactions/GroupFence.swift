@@ -9,14 +9,14 @@ import Raft
 /// until it has begun everywhere. Otherwise it is repeated, and the leaders hold back new transactions until then.
 final class GroupFence {
     private let operation: GroupOperation
-    /// nil if the fence only has to create such a time, for a ``MergedWatch``.
+    /// nil if a ``MergedWatch`` only needs a moment at which no transaction is half applied.
     private let request: RoutedRequest?
     private var holds: Bool
     private var groups: [RoutingTable.Group] = []
 
     init(_ operation: GroupOperation) {
         (self.operation, request) = (operation, operation.requests.first)
-        // A flush cannot be repeated.
+        // A write such as a flush cannot be repeated after a conflict, so it holds back transactions from the start.
         holds = request?.isRead != true
     }
 
@@ -26,7 +26,7 @@ final class GroupFence {
         operation.gather(groups, { count($0, holds: false, $1) }, completion: run)
     }
 
-    /// Goes through the groups in the order in which transactions lock them.
+    /// Asks one leader after the other to hold back new transactions. It uses the lock order, to avoid a deadlock.
     private func hold(after counts: [GroupOperation.Answer]) {
         guard counts.count < groups.count, counts.allSatisfy({ $0.value != nil }) else {
             return run(counts)
@@ -47,14 +47,17 @@ final class GroupFence {
         operation.router.placer.place(request)
     }
 
-    /// Sends the second counts right behind the read. A group answers its count as soon as the read has a fixed state there.
+    /// Sends the read, and right behind it asks each group for its transaction count again.
+    ///
+    /// A group answers as soon as the read has fixed the state that it will see, so a long read holds back no
+    /// transactions.
     private func read(_ request: RoutedRequest, after before: [GroupOperation.Answer]) {
         var result: Reply?
         var conflict: (index: Int, answer: GroupOperation.Answer)?
         let both: Countdown = Countdown { [self] in
             if let result, conflict == nil { return operation.end(with: [result]) }
             let (index, answer): (Int, GroupOperation.Answer) = conflict ?? (0, .value(.null))
-            // The count is turned away too if the read has met a lock.
+            // If the read has met a lock, the group has also rejected the request for its count.
             retry(index, holds || answer.refusal != nil ? answer : .locked)
         }
         both.enter()

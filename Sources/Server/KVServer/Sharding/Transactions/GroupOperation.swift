@@ -36,12 +36,12 @@ final class GroupOperation {
     /// True once it has been answered, or its connection has ended. ``router`` may then be gone.
     private(set) var hasEnded: Bool = false
     private var deadline: UInt64 = 0
-    /// The map at which a serving group first failed to take a request; nil after any progress.
+    /// The slot owners when a serving group first failed to take a request; nil after any progress.
     private var stalledOwners: SlotOwners?
-    /// How many more attempts count as progress although they may fail in the same way for ever.
+    /// How many more failed attempts may restart the deadline. It bounds an attempt that always fails in the same way.
     private var repetitionsLeft: Int = 32
     private var timer: (() -> Void)?
-    /// The links whose back ends keep something for it until it ends.
+    /// The links whose back ends hold a reservation, a fence or a queue position for this operation.
     private var holders: [GroupLink] = []
 
     init(_ router: ConnectionRouter, for requests: [RoutedRequest]) {
@@ -90,7 +90,8 @@ final class GroupOperation {
         table?[group].flatMap(toLeader ? router.links.leaderLink : router.links.link)
     }
 
-    /// Has the link's back end told when the operation ends, or calls ``releaseHolders()``.
+    /// Records that the link's back end holds state for this operation. ``releaseHolders()`` tells it to drop that
+    /// state.
     func noteHolder(_ link: GroupLink?) {
         if let link, !holders.contains(where: { $0 === link }) { holders.append(link) }
     }

@@ -15,7 +15,7 @@ enum KeyReservation {
         return isPossible(in: group, table)
     }
 
-    /// Runs such a write. If it is turned away again, it returns to its router.
+    /// Reserves a write's turn at the leader, and then sends the write. If it is rejected again, its router retries it.
     static func runRequest(of operation: GroupOperation, in table: RoutingTable) {
         let request: RoutedRequest = operation.requests[0]
         let slot: UInt16 =

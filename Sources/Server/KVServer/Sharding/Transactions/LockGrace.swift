@@ -20,7 +20,8 @@ struct LockGrace {
 
     /// The time that every lock gets.
     static var baseMilliseconds: UInt64 { 1000 }
-    /// Shorter than other commands wait in the ``LockQueue``.
+    /// The most time that a lock gets. It is below the ``LockQueue``'s timeout, so that waiting commands outlast the
+    /// lock.
     private static var longestMilliseconds: UInt64 { 4000 }
     private static var memoryMilliseconds: UInt64 { 30_000 }
 

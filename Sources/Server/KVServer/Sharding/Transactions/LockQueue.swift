@@ -5,7 +5,7 @@ import Raft
 
 /// Owns the requests that wait at one replica for the locks of transactions across groups, and starts them in order.
 ///
-/// It only saves log entries and prevents starvation. Correctness rests on the store, which turns away whatever meets a lock.
+/// The queue only saves log entries and prevents starvation. Safety comes from the store, which rejects commands on locked keys.
 final class LockQueue {
     private enum Kind {
         case read, write
@@ -25,15 +25,15 @@ final class LockQueue {
         var number: UInt64 = .max
         var isWaiting: Bool = true
         var hasWaited: Bool = false
-        /// True if it is only left in the lists until the next review.
+        /// True once the request has left the queue. The next `sweep()` deletes it from the lists.
         var isRemoved: Bool = false
-        /// True if it only keeps transactions away from a command that another replica proposes.
+        /// True for a ``KeyReservation``, which holds back transactions while a follower proposes the write.
         var isReservation: Bool = false
         /// When it was last examined or was started, in milliseconds.
         var since: UInt64
         /// The lock that it waits for.
         var blocker: (id: TransactionID, since: UInt64)?
-        /// The group's latest step that it has seen while it waited.
+        /// The transaction table's checksum, and when this request last saw it change.
         var progress: (history: UInt64, since: UInt64)?
 
         init(_ ticket: Ticket, _ kind: Kind, _ keys: CommandKeys, at now: UInt64) {
@@ -48,7 +48,7 @@ final class LockQueue {
             isGroupDown = routing.map { !$0.groups.dropFirst().allSatisfy($0.isServing) } ?? true
         }
     }
-    /// The numbers of chains start at random in each process.
+    /// The number of the latest ``RequestChain``. It starts at a random value in each process.
     var lastChain: UInt64 = 0
     /// The time in milliseconds before which no new lock is taken, because a backup is about to begin.
     var drainsUntil: UInt64 = 0
@@ -62,23 +62,23 @@ final class LockQueue {
     private var byKey: [DatabaseKey: [Entry]] = [:]
     private var ofAllKeys: [Entry] = []
     private var ofPipelines: [Entry] = []
-    /// The scripts, which wait for whole slots.
+    /// The requests that may use any key of a slot, such as scripts.
     private var bySlot: [UInt16: [Entry]] = [:]
     /// For each key, the step that is about to lock it.
     private var claims: [DatabaseKey: Entry] = [:]
     private var waiting: [UInt64: Entry] = [:]
     private var seenHistory: UInt64 = 0
     private var isGroupDown: Bool = true
-    /// The locks for which a request has waited in vain. Later ones fail at once, so that a pipeline does not take minutes.
+    /// The locks on which a request has timed out. Later requests fail at once, or a pipeline would time out once per command.
     private var stuck: Set<TransactionID> = []
 
     /// How long a request waits without progress while all groups seem to serve, in milliseconds.
     private static var longTimeout: UInt64 { 2 * timeout }
-    /// The same while a group is known to be down.
+    /// How long a request waits without progress while a group is known to be down, in milliseconds.
     static var timeout: UInt64 { 2500 }
-    /// Long enough for the ``TransactionResolver``, and shorter than a coordinator keeps trying.
+    /// How long a backup blocks new locks: enough for the ``TransactionResolver`` to end open ones, but less than coordinators retry.
     static var drainMilliseconds: UInt64 { 2000 }
-    /// A request that has waited so long for one lock does not keep transactions from its other keys.
+    /// After a request has waited this long for one lock, transactions may overtake it on its other keys.
     private static var stalledMilliseconds: UInt64 { 500 }
 
     private static var pollMilliseconds: UInt64 { 50 }
@@ -115,7 +115,7 @@ final class LockQueue {
         return unsafe examine(request, details, bytes, ticket)
     }
 
-    /// The same for a blocking pop that has been woken.
+    /// Checks a blocking pop that has been woken. Returns nil if it may start.
     func admit(_ blocked: BlockedCommand) -> Step? {
         guard !isQuiet else { return nil }
         return admit(
@@ -221,7 +221,7 @@ final class LockQueue {
 
     private func admit(_ entry: Entry) -> Step? {
         assert(entry.isWaiting && !entry.isRemoved, "a request starts or fails only once")
-        // Its coordinator then releases the locks in other groups, which drain at the same time.
+        // Reject the step instead of queueing it, so that its coordinator releases its locks in the other draining groups.
         if case .step(takesLocks: true, _) = entry.kind,
             member.now < drainsUntil
                 || entry.keys.footprint != nil
@@ -232,7 +232,7 @@ final class LockQueue {
             return .done
         }
         let lock: TransactionLock? = table?.locks.conflict(with: entry.keys)
-        // A follower may never see the key unlocked. The store turns the request away, and it goes to the leader.
+        // A follower may never see a busy key unlocked. Start the request: the store rejects it, and it is resent to the leader.
         let givesUp: Bool =
             !member.view.isLeader && entry.hasWaited && entry.blocker?.id != lock?.id
         guard lock != nil || isBehindOthers(entry), !givesUp else {
@@ -268,7 +268,7 @@ final class LockQueue {
         return .wait
     }
 
-    /// Only the wait for one lock counts, or without a lock the time in which the group has applied no step.
+    /// The timeout restarts when the blocking lock changes. Without such a lock, it restarts with each applied step.
     private func deadline(of entry: Entry) -> UInt64 {
         (entry.blocker?.since ?? entry.progress?.since ?? member.now)
             + (isGroupDown ? Self.timeout : Self.longTimeout)

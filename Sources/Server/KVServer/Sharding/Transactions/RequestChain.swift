@@ -2,7 +2,10 @@
 
 import KVStateMachine
 
-/// The requests that a connection has sent on a link since the last was turned away. See `BrokenChains` in the store.
+/// The requests that a connection has sent on a link since the group last rejected one.
+///
+/// After a rejection, the group rejects the rest of the chain too, which keeps them in order. See `BrokenChains` in the
+/// store.
 struct RequestChain {
     /// 0 if the front end does not use chains.
     var number: UInt64 = 0

@@ -4,6 +4,9 @@ import KVStateMachine
 import Raft
 
 /// Reads keys of several groups at one point in time, without locks and without a log entry.
+///
+/// A *stamp* is a checksum of the versions of a group's keys. The read gets stamps before and after the values, and is
+/// valid if they are equal.
 struct StampedRead {
     enum Result {
         case value(KVReply)
@@ -17,7 +20,7 @@ struct StampedRead {
     let consistency: ReadConsistency
     let operation: GroupOperation
     var toLeaders: Bool = false
-    /// Whether a reply has to be from one point in time.
+    /// Returns false for a reply that need not be from one point in time. The second stamps are then skipped.
     var needsValidation: (KVReply) -> Bool = { _ in true }
 
     func start(completion: @escaping (Result) -> Void) {

@@ -7,9 +7,9 @@ import SwiftRaftNumerics
 /// Coordinates one attempt of two-phase commit. It routes all steps up to the decision by one map.
 final class TransactionAttempt {
     enum Result {
-        /// The reply for the client. The transaction may have happened.
+        /// The reply for the client. The transaction may have taken effect, so it must not be repeated.
         case done(Reply)
-        /// Nothing has happened, because this group has given this answer.
+        /// The attempt has had no effect. The values are the group that stopped it, and that group's answer.
         case failed(GroupNumber, GroupOperation.Answer)
     }
 
@@ -32,9 +32,9 @@ final class TransactionAttempt {
     private var previousID: TransactionID?
     private let identity: RetryIdentity
     private let completion: (Result) -> Void
-    /// By the index of their parts.
+    /// Each group's reply to `prepare`, indexed like the plan's parts; nil until the group has prepared.
     private var participants: [TransactionStep.Participant?]
-    /// The parts that may hold locks.
+    /// The indexes of the parts that may hold locks, and so need an `abort`. Part 0 is the home.
     private var prepared: [Int] = []
 
     init(
@@ -63,7 +63,9 @@ final class TransactionAttempt {
         }
     }
 
-    /// Gets the reply of an earlier attempt with the same identity, or else returns a participant's refusal.
+    /// Asks the home for the retry record before a participant's refusal goes to the client.
+    ///
+    /// An earlier attempt of the same command may have committed, and caused the refusal by changing a watched key.
     func confirm(_ refusal: KVReply) {
         decide(plan.confirm(refusal, id, as: identity), isEmpty: true)
     }
@@ -125,7 +127,9 @@ final class TransactionAttempt {
         prepared.allSatisfy { plan.parts[$0].group <= plan.parts[index].group }
     }
 
-    /// Reads while all keys are locked. The decision then shows that no lock was released meanwhile.
+    /// Runs the reads that combine keys of several groups, while all keys are locked.
+    ///
+    /// If `decide` then succeeds, the home has not aborted the transaction, so no lock was released during the reads.
     private func combineReads() {
         ReadCombiner(plan: plan, owners: owners, operation: operation, onFailure: fail).start {
             [self] layout in
@@ -134,7 +138,7 @@ final class TransactionAttempt {
         }
     }
 
-    /// The home has locked its keys for the next round.
+    /// Prepares the participants again under the next id. The home has already locked its own keys under that id.
     private func begin(_ round: CallRound) {
         assert(phase == .undecided, "a new round begins only after the home has ended the last")
         phase = .preparing
@@ -146,7 +150,9 @@ final class TransactionAttempt {
         prepare([Array(plan.parts.indices.dropFirst())], waits: false)
     }
 
-    /// The step is sent once. A link and a member each deliver it at most once, so a refusal is final.
+    /// Sends `decide`, and never repeats it.
+    ///
+    /// Links and members deliver it at most once. So after a refusal no copy can still commit, and it is safe to abort.
     private func decide(_ step: TransactionStep, isEmpty: Bool = false) {
         assert(phase == .preparing, "decide is sent once per round")
         assert(previousID == nil, "the previous round's locks are replaced before decide")
@@ -262,7 +268,7 @@ final class TransactionAttempt {
             to: plan.parts[0].group)
         let all: [KVReply] = [own] + replies.map { $0 ?? .error(.transactionReplyLost) }
         let deliver: () -> Void = { [self] in completion(.done(.output(plan.layout.merge(all)))) }
-        // Decoding so many values has already held up the other clients in this iteration.
+        // Decoding a long reply has taken much of this event-loop iteration, so merge it in a later one.
         plan.layout.isLong ? operation.pause(deliver) : deliver()
     }
 

@@ -7,7 +7,7 @@ import Raft
 final class TransactionCoordinator {
     enum Result {
         case done(Reply)
-        /// Nothing has happened.
+        /// The command has had no effect.
         case refused(Reply)
 
         var reply: Reply {
@@ -19,20 +19,22 @@ final class TransactionCoordinator {
 
     var identity: RetryIdentity = .none
     var consistency: ReadConsistency = .linearizable
-    /// False if a pop that finds nothing is no result for the retry record, because its client goes on waiting.
+    /// False for a blocking pop that keeps waiting if it finds nothing. An empty result must then not enter the retry
+    /// record.
     var recordsEmptyPop: Bool = true
-    /// True if the caller has another way to run the commands, so that a read takes no locks and no group is waited for.
+    /// True if the caller has a fallback. The coordinator then gives up instead of locking for a read or waiting for a
+    /// group.
     var isOptional: Bool = false
     private var command: KVCommand
     private let operation: GroupOperation
     private let completion: (Result) -> Void
     var hints: TransactionPlan.Hints = TransactionPlan.Hints()
     private var readConflicts: Int = 0
-    /// How often a move has outdated the division of a command with very many keys.
+    /// How often a slot move has forced the splitting of a `BulkCommand` to start again.
     private var divisionCount: Int = 0
     var locksInOrder: Bool = false
 
-    /// After so many conflicts, a read takes locks.
+    /// The number of conflicts after which a read takes locks instead of comparing stamps.
     static var optimisticReads: Int { 2 }
     private static var keysPerSlice: Int { 65_536 }
 
@@ -92,7 +94,8 @@ final class TransactionCoordinator {
     /// - Returns: False if there is nothing left to divide.
     private func divideSlice(by owners: SlotOwners) -> Bool {
         if let bulk = hints.bulk, bulk.owners != owners {
-            // Frequent moves could restart it for ever, so the plan finally divides it at once.
+            // Frequent moves could restart the split forever. After 8 restarts, the plan splits the command without
+            // pauses.
             (hints.bulk, divisionCount) = (nil, divisionCount + 1)
         }
         guard hints.bulk?.isComplete != true, divisionCount < 8 else { return false }
@@ -108,7 +111,7 @@ final class TransactionCoordinator {
         let isEmpty: (KVReply) -> Bool = { mayEnd && $0.elements.allSatisfy(\.isNull) }
         var survey: StampedRead = StampedRead(
             plan: plan, owners: owners, consistency: .linearizable, operation: operation)
-        // The conditions of the transaction confirm any other result.
+        // Only an empty result needs a second stamp. Any other result is checked again by the transaction's conditions.
         let isValidated: Bool = readConflicts < Self.optimisticReads
         survey.needsValidation = { isValidated && isEmpty($0) }
         read(survey) { [self] reply in
@@ -161,7 +164,7 @@ final class TransactionCoordinator {
             guard text.starts(with: "OOM ".utf8) || text.starts(with: "NOSPACE ".utf8) else {
                 return refuse(text)
             }
-            // As in ``WriteAdmission``: a script may be about to free memory.
+            // As in ``WriteAdmission``, a script may free memory. So run it again, without permission to add data.
             guard let script = command.withoutRoom else {
                 return refuse(
                     command.id.kind == .transaction
@@ -174,7 +177,7 @@ final class TransactionCoordinator {
             cover(.attemptRepeatedAfterDoubt)
             pauses = true
         case .value(let reply):
-            // Only the caller can choose other conditions.
+            // The caller has supplied the conditions, so a retry would fail in the same way until it chooses new ones.
             if hints.hasConditions, case .conditionFailed = StepOutcome(reply) {
                 return completion(.refused(.output(.unmet)))
             }

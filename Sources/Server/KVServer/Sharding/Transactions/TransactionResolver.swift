@@ -40,14 +40,15 @@ final class TransactionResolver {
     private var deadlines: [TransactionID: Deadline] = [:]
     private var lockGrace: LockGrace = LockGrace()
     private var pipelineLocks: PipelineLockExpiry = PipelineLockExpiry()
-    /// True if it could act when it last saw an open transaction.
+    /// The value of `mayAct` at the last check that found an open transaction. A change to true marks a new leader.
     private var couldAct: Bool = false
     private var resolvedCount: UInt64 = 0
     private var finishes: [KVCommand] = []
     /// The transactions whose clients have disconnected, and since when. Only looked up.
     private var abandoned: [TransactionID: UInt64] = [:]
 
-    /// The least time that a coordinator has for each phase. It gets as much again for each MiB.
+    /// The time that a coordinator gets for each phase before the resolver takes over. Each KiB of data adds a
+    /// millisecond.
     private static var graceMilliseconds: UInt64 { LockGrace.baseMilliseconds }
     private static var pollMilliseconds: UInt64 { 100 }
     private static var batchMilliseconds: UInt64 { 20 }
@@ -92,7 +93,9 @@ final class TransactionResolver {
         nextCheck = member.now + Self.pollMilliseconds
     }
 
-    /// Followers keep the deadlines too, so that a new leader does not start to wait again.
+    /// Resolves the open transactions whose deadlines have passed, if `mayAct` is true.
+    ///
+    /// Followers track the deadlines too, so that a new leader does not start to wait again.
     ///
     /// A restart loses them, so a new leader also goes by the times in the log. Otherwise frequent restarts would keep a lock for ever.
     func advance(mayAct: Bool) {
@@ -110,10 +113,10 @@ final class TransactionResolver {
                 table.locks, calls.table, at: member.now, takeover: takeover)
             for step in steps { conclude(step) }
         } else {
-            // A pipeline has had to wait for the election too.
+            // Reset the timers of pipeline locks, because a pipeline cannot make progress during an election.
             pipelineLocks = PipelineLockExpiry()
         }
-        // A backup or a move that waits for the open transactions does not wait for slow ones.
+        // While a backup or a move waits for open transactions, slow coordinators get no extra time.
         let isDraining: Bool = mayAct && (member.now < locks.drainsUntil || isAwaitedByMove(table))
         func isDue(_ id: TransactionID, since start: Int64, byteCount: Int, lockedSlot: UInt16?)
             -> Bool
@@ -201,7 +204,7 @@ final class TransactionResolver {
         guard let table = calls.table, let group = table[table.map.owners[slot].group],
             !group.replicas.isEmpty
         else { return }
-        // Each attempt asks another replica.
+        // Use the local replica if there is one. Otherwise try another replica in each attempt.
         let turn: Int = Int(member.now / Self.retryMilliseconds) % group.replicas.count
         let node: MemberID = group.replicas[0] == table.node ? table.node : group.replicas[turn]
         calls.call(group.id, on: node, KVCommand(step)) { completion($0.flatMap(StepOutcome.init)) }

@@ -10,7 +10,7 @@ struct Unblocking {
     /// The number of the command's reply.
     let reply: UInt32
     let withError: Bool
-    /// Takes false if the connection was not waiting, or has got an element.
+    /// Called with false if the connection was not blocked, or has received an element first.
     let completion: (Bool) -> Void
 
     static func start(

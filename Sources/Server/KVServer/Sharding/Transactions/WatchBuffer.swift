@@ -12,7 +12,7 @@ struct WatchBuffer {
     private let starts: [GroupNumber: UInt64]
     /// The groups whose part of a transaction has not ended yet.
     private var missing: [TransactionID: [GroupNumber]] = [:]
-    /// The transaction that each stream is within.
+    /// For each group, the transaction whose begin marker has arrived, but not yet its end marker.
     private var current: [GroupNumber: TransactionID] = [:]
     /// The incomplete transactions that have events here.
     private var awaited: Set<TransactionID> = []
@@ -25,7 +25,8 @@ struct WatchBuffer {
     }
 
     mutating func begin(_ marker: TransactionMarker, in group: GroupNumber) {
-        // A stream may have begun after its part of a transaction that was already open.
+        // Do not wait for a transaction that was open when a stream began, because that stream may have missed its
+        // part.
         guard marker.groups.contains(group),
             zip(marker.groups, marker.starts).allSatisfy({ $1 > starts[$0] ?? 0 })
         else { return }
@@ -49,7 +50,7 @@ struct WatchBuffer {
         (byteCount, since) = (byteCount + event.byteCount, since ?? now)
     }
 
-    /// All events, once they contain no part of a transaction without the others.
+    /// Removes and returns all events. Returns none while they include only a part of some transaction.
     mutating func takeComplete() -> [ChangeEvent] {
         guard awaited.isEmpty else { return [] }
         (byteCount, since) = (0, nil)

@@ -9,7 +9,8 @@ final class PopCoordinator {
     private let count: Int
     private let hasFinalPop: Bool
     private let operation: GroupOperation
-    /// Takes the result of the transaction, and for each of the first pops whether it was a part of it. The others have to run again.
+    /// Gets the transaction's result, and for each leading pop whether the transaction included it. Pops beyond that
+    /// array must run again.
     private let completion: (TransactionCoordinator.Result, [Bool]) -> Void
     private var slack: Int = 0
     private var readConflicts: Int = 0

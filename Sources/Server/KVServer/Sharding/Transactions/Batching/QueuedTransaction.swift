@@ -15,7 +15,8 @@ final class QueuedTransaction {
         case single
     }
 
-    /// What the transactions of a batch have in common. With the same groups, none depends on a group that it does not use.
+    /// What all transactions of a batch must share. They use the same groups, so an outage fails none that would
+    /// succeed alone.
     struct Shape: Hashable {
         let kind: Kind
         let groups: [GroupNumber]
@@ -33,9 +34,9 @@ final class QueuedTransaction {
     /// False for a blocking command that goes on waiting if it finds nothing.
     let isFinal: Bool
     let completion: (TransactionCoordinator.Result) -> Void
-    /// The most members of a batch that begins with it: half as many as in the last one that was refused.
+    /// The maximum size of a batch that begins with this transaction. A refused batch sets it to half its own size.
     var batchLimit: Int = .max
-    /// The keys under which it has listed its lane.
+    /// The keys that this transaction has registered in the queue, so that later transactions on them wait behind it.
     var listedKeys: [DatabaseKey] = []
 
     private let wasClosing: Bool
@@ -66,7 +67,7 @@ final class QueuedTransaction {
         var kind: Kind = .commands(home: home, hasScripts: used.hasScripts)
         if let choice { kind = choice.isPop ? .pop(isOfLists: choice.isOfLists) : .single }
         if items == nil || request.identity.isSome { kind = .single }
-        // A participant finds out too late that the replies of a batch are too long.
+        // Do not batch reads, because a participant would notice only at the commit that the batch's reply is too long.
         if case .log(let details) = request.details,
             details.reads.contains(where: { !$0.command.isScript })
         {

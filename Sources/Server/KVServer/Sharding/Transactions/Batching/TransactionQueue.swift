@@ -15,13 +15,15 @@ final class TransactionQueue {
         let shape: QueuedTransaction.Shape
     }
 
-    /// With the number of transactions that have listed the key. The dictionaries are only looked up.
+    /// The lane of each key, and how many queued or running transactions have registered the key. No dictionary here is
+    /// iterated.
     private var lanes: [LaneKey: (lane: Lane, count: Int)] = [:]
     /// The lanes whose next batch can start.
     private var ready: [Lane] = []
     /// Batches run on internal connections, so that no client can delay or end the transactions of others.
     private var idleRouters: [ConnectionRouter] = []
-    /// The keys in which pops have left elements, and until when that counts, in milliseconds.
+    /// The keys that still had elements after a batch of pops, each with the time in milliseconds at which that hint
+    /// expires.
     private var backlogs: [DatabaseKey: UInt64] = [:]
 
     private static var maximumCount: Int { 1024 }
@@ -118,7 +120,7 @@ final class TransactionQueue {
         assert(outcomes.results.count == members.count, "every member is answered or queued again")
         lane.waiting.insert(
             contentsOf: zip(members, outcomes.results).filter { $1 == nil }.map(\.0), at: 0)
-        // Otherwise each would wait for the timeouts of all before it.
+        // Give each waiting transaction its own lane. Otherwise each would wait for the timeouts of all before it.
         if outcomes.hasTimedOut {
             if !lane.waiting.isEmpty { cover(.queueSplitAfterTimeout) }
             for member in exchange(&lane.waiting, with: []) {
