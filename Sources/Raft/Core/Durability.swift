@@ -59,6 +59,7 @@ package struct Durability: Sendable {
     ///   - last: The last index of the log once the request has completed.
     ///   - hardState: Whether the request writes a new term or a new vote.
     package mutating func request(last: LogIndex, bringing hardState: HardStateChange) -> UInt64 {
+        assert(last >= (requests.last?.last ?? durableIndex), "a shorter log must be reported as a truncation first")
         lastToken += 1
         requests.append((lastToken, last))
         switch hardState {
@@ -94,6 +95,7 @@ package struct Durability: Sendable {
     /// So if the disk hangs, the number of held messages is bounded by the pending requests, and does not grow with
     /// time.
     private mutating func hold(_ message: Held, until token: UInt64) {
+        assert(token > persistedToken, "a held message must wait for a pending write")
         held.removeAll { $0.token == token && message.supersedes($0.message) }
         held.append((token, message))
     }
@@ -108,6 +110,7 @@ package struct Durability: Sendable {
             durableIndex = max(durableIndex, request.last)
             requests.removeFirst(1)
         }
+        assert(UInt64(requests.count) == lastToken - token, "writes must complete in order")
         var released: [Held] = []
         held.removeAll { entry in
             guard entry.token <= token else { return false }

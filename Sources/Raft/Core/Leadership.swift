@@ -65,6 +65,7 @@ struct Lease: Sendable {
     mutating func forget() { end = .zero }
 
     mutating func sending(_ round: UInt64, at now: MonotonicTime) {
+        assert(round > (sent.last?.round ?? 0), "lease rounds must increase")
         if sent.count == Self.mostSent { sent.removeFirst(1) }
         sent.append((round, now))
     }

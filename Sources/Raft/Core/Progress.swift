@@ -105,11 +105,13 @@ package struct Progress: Sendable {
     package mutating func sent(through last: LogIndex, byteCount: Int, at now: MonotonicTime) {
         switch mode {
         case .probe:
+            assert(mode == .probe(isAwaitingReply: false), "only one probe may be in flight")
             mode = .probe(isAwaitingReply: true)
             probeSent = now
             inflightBytes = byteCount
         case .replicate:
             guard last >= next else { return }
+            assert((inflight.last?.last ?? .zero) < next, "messages in flight must not overlap")
             if inflight.isEmpty { quietSince = now }
             inflight.append(Inflight(last: last, byteCount: byteCount))
             inflightBytes += byteCount
@@ -131,6 +133,7 @@ package struct Progress: Sendable {
         next = max(next, match.next)
         switch mode {
         case .probe:
+            assert(inflight.isEmpty, "pipelining must start with an empty window")
             next = match.next
             inflightBytes = 0
             mode = .replicate
@@ -147,6 +150,7 @@ package struct Progress: Sendable {
             inflightBytes -= oldest.byteCount
             inflight.removeFirst(1)
         }
+        assert(mode != .replicate || !inflight.isEmpty || inflightBytes == 0, "an empty window must count no bytes")
     }
 
     /// Handles a rejected append message: returns to probing at `resumption`, but not before the entry after the match
@@ -196,6 +200,7 @@ package struct Progress: Sendable {
     }
 
     private mutating func startProbing(at index: LogIndex) {
+        assert(index > match, "probing must start after the match index")
         attempt += 1
         next = index
         mode = .probe(isAwaitingReply: false)

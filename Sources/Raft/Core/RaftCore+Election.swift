@@ -69,6 +69,9 @@ extension RaftCore {
     mutating func startCampaign(
         forTransfer isTransfer: Bool = false, at now: MonotonicTime, into effects: inout Effects
     ) {
+        assert(isTransfer || role == .preCandidate, "an election needs a pre-vote or a transfer")
+        assert(isTransfer || now >= promisedUntil, "a lease promise forbids campaigning")
+        assert(mayLead, "only a voter may become a candidate")
         restartElectionTimer(now)
         role = .candidate
         leader = nil
@@ -155,6 +158,7 @@ extension RaftCore {
             return
         }
         if hardState.vote == nil {
+            assert(role == .follower || role == .preCandidate, "a candidate has voted for itself")
             hardState.vote = sender
             persist(bringing: .vote, into: &effects)
         }

@@ -51,6 +51,7 @@ extension RaftCore {
         }
         let end = header.previous.index + entries.count
         store(entries, after: header.previous.index, into: &effects)
+        assert(has(LogEnd(term: entries.last?.term ?? header.previous.term, index: end)), "the log must match the leader's through the end of an accepted message")
         matched = max(matched, end)
         follow(commit: header.commit, into: &effects)
         commitSyncedEntries(into: &effects)
@@ -115,6 +116,7 @@ extension RaftCore {
             precondition(
                 first > commitIndex,
                 "entry \(first) is committed up to \(commitIndex) and conflicts with the leader's")
+            assert(first > matched, "entries from the current leader must not be truncated")
             log.truncate(from: first)
             sizes.truncate(from: first)
             durability.truncate(from: first)

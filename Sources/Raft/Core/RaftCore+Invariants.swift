@@ -44,3 +44,48 @@ extension RaftCore {
         return nil
     }
 }
+
+// Rules for how one event may change the state. Only debug builds check them.
+extension RaftCore {
+    /// The values before an event that ``assertTransition(from:)`` needs. It holds no references, so release builds
+    /// optimize it away.
+    struct SafetyState {
+        let hardState: HardState
+        let role: Role
+        let lastIndex: LogIndex
+        let commitIndex: LogIndex
+        let matched: LogIndex
+        let promisedUntil: MonotonicTime
+    }
+
+    @inline(__always)
+    var safetyState: SafetyState {
+        SafetyState(
+            hardState: hardState, role: role, lastIndex: log.lastIndex, commitIndex: commitIndex,
+            matched: matched, promisedUntil: promisedUntil)
+    }
+
+    @inline(__always)
+    func assertTransition(from old: SafetyState) {
+        assert(hardState.follows(old.hardState), "the term must not fall, nor a vote change")
+        assert(commitIndex >= old.commitIndex, "the commit index must not decrease")
+        assert(promisedUntil >= old.promisedUntil, "a lease promise must not be shortened")
+        assert(term != old.hardState.term || matched >= old.matched, "the matching prefix must not shrink within a term")
+        assert(role != .leader || term == old.hardState.term, "a member must persist a term before it leads in it")
+        assert(old.role != .leader || role != .leader || log.lastIndex >= old.lastIndex, "a leader must not truncate its log")
+        assert(term == old.hardState.term || !durability.isTermDurable, "a new term must wait for a disk write")
+        assert(hardState == old.hardState || !durability.isHardStateDurable, "a new vote must wait for a disk write")
+        assert(log.lastIndex == old.lastIndex || durability.durableIndex < log.lastIndex, "new entries must wait for a disk write")
+        assert(durability.durableIndex == log.lastIndex || durability.persistedToken < durability.lastToken, "every entry must be on disk or in a pending write")
+    }
+
+    /// True if the state that a vote request, vote or acknowledgment reports to `receiver` is on disk.
+    func isDurable(_ promise: Promise, for receiver: MemberID) -> Bool {
+        guard promise.term == term, durability.isTermDurable else { return false }
+        switch promise {
+        case .voteRequest: return durability.isHardStateDurable && hardState.vote == id
+        case .voteGranted: return durability.isHardStateDurable && hardState.vote == receiver
+        case .appendAccepted(let acceptance): return acceptance.match <= durability.durableIndex
+        }
+    }
+}

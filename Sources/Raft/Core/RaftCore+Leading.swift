@@ -4,6 +4,9 @@
 extension RaftCore {
     mutating func becomeLeader(at now: MonotonicTime, into effects: inout Effects) {
         precondition(durability.isTermDurable, "leader of a term that is not durable")
+        assert(role == .candidate && hardState.vote == id, "only a candidate may become the leader")
+        assert(log.lastTerm < term, "a new leader must have no entry of its own term")
+        assert(durability.durableIndex == log.lastIndex, "a new leader's log must be on disk")
         role = .leader
         leader = id
         campaign = nil
@@ -90,6 +93,7 @@ extension RaftCore {
             configuration.contains(other.member) || isHeard(other, at: now)
         }
         leadership?.progress = served
+        assert(configuration.members.allSatisfy { $0.id == id || served.position(of: $0.id) != nil }, "the leader must track every member of the configuration")
     }
 
     /// The number of removed members that the leader still replicates to.
@@ -185,6 +189,8 @@ extension RaftCore {
             preconditionFailure(
                 "next \(progress.next) of a log from \(log.base.index) to \(log.lastIndex)")
         }
+        assert(role == .leader, "only a leader may send entries")
+        assert(previous <= through && through <= log.lastIndex, "sent entries must be in the log")
         let header = AppendHeader(
             term: term, previous: LogEnd(term: previousTerm, index: previous), commit: commitIndex,
             attempt: progress.attempt)
@@ -318,6 +324,9 @@ extension RaftCore {
                 ? durable : progress.position(of: member).map { progress[$0].match } ?? .zero
         }
         guard reached > commitIndex, log.term(at: reached) == .term(term) else { return }
+        assert(configuration.quorumSatisfies { member in
+ member == id ? durable >= reached : progress.contains { $0.member == member && $0.match >= reached }
+}, "a majority must have synced a committed entry")
         let isFirstOfTerm = !hasCommittedInTerm
         let readsAwaitCommit: Bool = readIndex > commitIndex
         commit(through: reached, into: &effects)

@@ -16,6 +16,8 @@ extension RaftCore {
             return
         }
         let needed: LogIndex = readIndex
+        assert(usesLeases || leaseEnd(at: now) == nil, "a lease must end when leases are disabled")
+        assert(leadership?.transfer?.successor == nil || leaseEnd(at: now) == nil, "a lease must end when TimeoutNow is sent")
         if hasCommittedInTerm, needed == commitIndex,
             isAttested(origin) || leadership?.lease.holds(at: now) == true
         {
@@ -23,6 +25,7 @@ extension RaftCore {
             return
         }
         let index: LogIndex? = hasCommittedInTerm ? needed : nil
+        assert(needed >= (leadership?.reads.waiting.last?.index ?? .zero), "a later read must not get a lower read index")
         leadership?.reads.waiting.append(
             ReadRounds.Waiting(origin: origin, round: started + 1, index: index))
         startReadRoundIfNeeded(at: now, into: &effects)
@@ -43,6 +46,9 @@ extension RaftCore {
     private func answer(
         _ origin: ReadRounds.Origin, at index: LogIndex, into effects: inout Effects
     ) {
+        assert(role == .leader, "only a leader may confirm a read")
+        assert(index <= commitIndex, "a confirmed read index must be committed")
+        assert(has(LogEnd(term: term, index: index)), "a read index must cover all earlier terms")
         switch origin {
         case .local(let id): effects.add(.readable(id, at: index))
         case .peer(let member, let id):
@@ -57,6 +63,7 @@ extension RaftCore {
     ) {
         guard let reads = leadership?.reads, reads.needsRound, reads.started == reads.confirmed
         else { return }
+        assert(reads.waiting.last?.round == reads.started + 1, "a read must not skip a round")
         leadership?.reads.started += 1
         if usesLeases || !isMajority(reads.quickest) {
             broadcastHeartbeat(at: now, into: &effects)
@@ -119,6 +126,7 @@ extension RaftCore {
                 ? leadership.reads.started
                 : leadership.position(of: member).map { leadership.progress[$0].promisedRound } ?? 0
         }
+        assert(round <= leadership.reads.started, "a lease must rest on a round that was sent")
         self.leadership?.lease.renew(through: round, for: options.leaseDuration)
     }
 
@@ -158,6 +166,7 @@ extension RaftCore {
     /// Gives a read index to the reads that arrived before the leader had committed an entry of its own term.
     mutating func releaseEarlyReads(at now: MonotonicTime, into effects: inout Effects) {
         guard var leadership, hasCommittedInTerm else { return }
+        assert(readIndex == commitIndex, "no sync may be announced before the term's first commit")
         for position in 0..<leadership.reads.waiting.count
         where leadership.reads.waiting[position].index == nil {
             leadership.reads.waiting[position].index = commitIndex

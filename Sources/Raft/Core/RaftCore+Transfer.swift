@@ -46,6 +46,7 @@ extension RaftCore {
             $0.match == log.lastIndex && mayFollow($0, by: transfer, at: now)
         }
         guard let successor else { return }
+        assert(transfer.successor == nil || transfer.successor == successor.member, "a transfer must have one successor at a time")
         self.leadership?.transfer?.successor = successor.member
         // The successor may campaign at any time from now on, and lease promises do not stop votes for a transfer. So
         // the lease is unsafe for the rest of this term, even if the transfer is abandoned.

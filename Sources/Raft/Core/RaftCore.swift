@@ -143,6 +143,7 @@ package struct RaftCore: Sendable {
         _ event: Event, at now: MonotonicTime, into effects: inout Effects
     ) {
         let before = RoleState(role: role, term: term, leader: leader)
+        let earlier: SafetyState = safetyState
         switch event {
         case .received(let message, let sender):
             receive(message, from: sender, at: now, into: &effects)
@@ -184,6 +185,7 @@ package struct RaftCore: Sendable {
         }
         let after = RoleState(role: role, term: term, leader: leader)
         if after != before { effects.add(.roleChanged(after)) }
+        assertTransition(from: earlier)
         assert(invariantViolation == nil, invariantViolation ?? "")
     }
 }
@@ -284,6 +286,7 @@ extension RaftCore {
 extension RaftCore {
     /// Sends a message that carries the current term, or holds it until that term is on disk.
     mutating func say(_ message: Message, to receiver: MemberID, into effects: inout Effects) {
+        assert(message.term == term, "a reply must carry the current term")
         if durability.isTermDurable {
             effects.add(.send(message, to: receiver))
         } else {
@@ -296,6 +299,7 @@ extension RaftCore {
         _ promise: Promise, coveringLogTo index: LogIndex, to receiver: MemberID,
         into effects: inout Effects
     ) {
+        assert(index <= log.lastIndex, "an acknowledgment must not reach beyond the log")
         if durability.isHardStateDurable, index <= durability.durableIndex {
             effects.add(.release(promise, to: receiver))
         } else {

@@ -87,6 +87,8 @@ extension RaftCore {
     }
 
     mutating func announce(_ notice: SyncNotice, to member: MemberID, into effects: inout Effects) {
+        assert(notice.index <= durability.durableIndex, "announced entries must be on disk")
+        assert(log.term(at: notice.index) == .term(term), "only this term's entries are announced")
         leadership?.announcements.add(notice.index, for: member)
         effects.add(.send(.syncNotice(notice), to: member))
     }
@@ -105,6 +107,7 @@ extension RaftCore {
     mutating func commitSyncedEntries(into effects: inout Effects) {
         let index: LogIndex = min(leaderSynced, min(matched, durability.durableIndex))
         guard index > commitIndex, log.term(at: index) == .term(term) else { return }
+        assert(role == .follower, "only a follower may commit on a sync notice")
         commit(through: index, into: &effects)
     }
 

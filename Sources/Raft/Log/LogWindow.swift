@@ -22,6 +22,7 @@ package struct LogWindow: Sendable {
     package mutating func append(_ entry: LogEntry) {
         precondition(
             entry.index == last.next, "entry \(entry.index) after \(last) in the window")
+        assert(entry.term >= (entries.last?.term ?? .zero), "terms must not fall along the log")
         entries.append(entry)
         byteCount += entry.bytes.count
     }
@@ -48,6 +49,8 @@ package struct LogWindow: Sendable {
             evicted = entry.index
             first = entry.index.next
         }
+        assert(entries.isEmpty == (byteCount == 0), "the byte count must follow the entries")
+        assert(entries.isEmpty || entries[0].index == first, "the window must start at `first`")
         // The queue frees removed elements based on their count, but a few large entries can hold most of the memory.
         if unreleasedBytes > limit / 8 {
             entries.releaseRemoved()

@@ -64,6 +64,7 @@ package struct TermIndex: Sendable, Equatable {
         precondition(index > base.index, "truncating from \(index) a log after \(base.index)")
         while let last = runs.last, last.first >= index { runs.removeLast() }
         lastIndex = min(lastIndex, index.previous)
+        assert(runs.isEmpty == (lastIndex == base.index), "every entry must be in a run")
     }
 
     /// Discards the entries through `last`, which must be in the log and becomes the new base.
@@ -76,6 +77,7 @@ package struct TermIndex: Sendable, Equatable {
         } else if let run = runs.first, run.first <= last.index {
             runs[0] = Run(term: run.term, first: last.index.next)
         }
+        assert(runs.isEmpty || runs[0].first == base.index.next, "runs must start after the base")
     }
 
     /// The last entry at or before `index` whose term is at most `term`.

@@ -279,6 +279,7 @@ package struct Bootstrap: Sendable {
 
     private mutating func establishIfAccepted(_ founding: Founding) -> [Action] {
         guard accepted.count == members.count else { return [] }
+        assert(isLowest && members.allSatisfy { accepted.contains($0.id) }, "every initial member must accept the lowest member's cluster id")
         return establish(founding)
     }
 
@@ -290,6 +291,7 @@ package struct Bootstrap: Sendable {
     }
 
     private mutating func establish(_ founding: Founding) -> [Action] {
+        assert(!founding.isEstablished, "a cluster must be established only once")
         var established = founding
         established.isEstablished = true
         phase = .establishing(established)

@@ -63,3 +63,22 @@ extension Member {
         }
     }
 }
+
+extension Member.Phase {
+    /// True if a member may go from `earlier` to this phase. In particular, a member that is stopping never serves
+    /// again, and it closes only once.
+    func mayFollow(_ earlier: Member.Phase) -> Bool {
+        switch (earlier, self) {
+        case (.loading, .founding), (.loading, .recovering), (.loading, .closing),
+            (.founding, .founding), (.founding, .recovering), (.founding, .closing),
+            (.recovering, .mending), (.recovering, .serving), (.recovering, .closing),
+            (.mending, .mending), (.mending, .recovering), (.mending, .closing),
+            (.serving, .recovering), (.serving, .draining), (.serving, .closing),
+            (.draining, .draining), (.draining, .closing), (.closing, .ended):
+            true
+        case (.loading, _), (.founding, _), (.recovering, _), (.mending, _), (.serving, _),
+            (.draining, _), (.closing, _), (.ended, _):
+            false
+        }
+    }
+}

@@ -156,6 +156,7 @@ extension Member {
     }
 
     mutating func recover(_ founding: Founding) {
+        assert(founding.isEstablished, "the bootstrap must end before the log is recovered")
         // Forget which peers have accepted this member's connections during the bootstrap. Peers accept a member that
         // has no cluster id yet, so those connections do not show that the peers belong to this cluster.
         if case .founding = phase { foreignMembers = ForeignMembers() }
@@ -192,6 +193,7 @@ extension Member {
         } else if recovered.origin.last.index > replica?.snapshotIndex ?? .zero {
             actions.append(.tell(.snapshotInstalled(through: recovered.origin.last.index)))
         }
+        assert(self.founding == nil || self.founding?.identity == founding.identity, "a recovery must not change the member's identity")
         self.founding = founding
         guard recovered.isWhole else {
             replica = nil

@@ -86,7 +86,9 @@ package struct Member: Sendable {
     package var usesLeases: Bool {
         didSet { updateLeases() }
     }
-    package internal(set) var phase = Phase.loading
+    package internal(set) var phase: Phase = .loading {
+        didSet { assert(phase.mayFollow(oldValue), "the life cycle must allow a change of phase") }
+    }
     /// The replica; nil until the log has been recovered, during a repair, and after the member has ended.
     package var replica: Replica?
     /// True once the member has known a leader and caught up with it.

@@ -35,6 +35,7 @@ struct PromiseRecorder: Sendable {
     @inline(__always)
     mutating func takeWrite(at now: MonotonicTime) -> Bool {
         guard let due = deadline, now >= due else { return false }
+        assert(!isWriting, "only one write of the promise file may be in progress")
         (deadline, isWriting) = (nil, true)
         return true
     }

@@ -77,6 +77,7 @@ struct ApplyQueue: Sendable {
             }
             guard entry.index != gate else { return (taken, .held(entry)) }
             _ = readBack.popFirst()
+            assert(entry.index == dispatched.next, "entries must be dispatched in order")
             dispatched = entry.index
             byteCount += entry.bytes.count
             taken.append(entry)
@@ -90,11 +91,13 @@ struct ApplyQueue: Sendable {
         isReadingBack = false
         guard first == dispatched.next + readBack.count else { return }
         readBack.append(contentsOf: entries.filter { $0.index <= commit })
+        assert(readBack.isEmpty || readBack.last?.index == dispatched + readBack.count, "entries from disk must continue the dispatched ones without a gap")
     }
 
     /// Records that the next entry was applied.
     mutating func finish(_ entry: LogEntry, machineDeadline: ClusterTime?) {
         precondition(entry.index == applied.next, "applied \(entry.index) after \(applied)")
+        assert(entry.index <= dispatched, "an entry must be dispatched before it is applied")
         applied = entry.index
         holdsReads = false
         appliedTime = entry.time

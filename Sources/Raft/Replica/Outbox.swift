@@ -73,6 +73,7 @@ struct Outbox: Sendable {
     mutating func accept(
         _ chunk: OutboxChunk, at now: MonotonicTime, deadline: MonotonicTime? = nil
     ) {
+        assert(chunk.first >= (waiting.last?.chunk.sequences.upperBound ?? 0), "commands must be queued in sequence order")
         waiting.append(Waiting(chunk: chunk, accepted: now, state: .queued))
         byteCount += chunk.bytes.count
         guard let deadline else { return }
@@ -91,6 +92,8 @@ struct Outbox: Sendable {
     ) -> (chunk: OutboxChunk, position: UInt64)? {
         guard hasQueued else { return nil }
         precondition(maySend(in: term), "sending in \(term), unresolved in \(sentTerm)")
+        assert(term >= sentTerm, "commands must not go to the leader of an earlier term")
+        assert(!waiting[sentCount].isAbandoned, "a cancelled command must not be sent")
         if sentTerm != term {
             sentTerm = term
             lastPosition = 0
@@ -271,6 +274,7 @@ struct Outbox: Sendable {
         }
         waiting.removeLast(waiting.count - sentCount)
         waiting.append(contentsOf: kept)
+        assert(hasQueued || byteCount == sentBytes, "rejected commands must not count as queued")
         return taken
     }
 
@@ -292,5 +296,6 @@ struct Outbox: Sendable {
         }
         waiting.removeFirst(count)
         sentCount -= count
+        assert(hasSent || sentBytes == 0, "applied commands must not count as sent")
     }
 }

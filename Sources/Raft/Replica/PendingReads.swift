@@ -87,6 +87,7 @@ struct PendingReads: Sendable {
             switch rounds[position].state {
             case .confirmed: continue
             case .asked(let askedTerm, let time):
+                assert(askedTerm <= term, "a read must not be repeated in an earlier term")
                 if askedTerm == term, retry.map({ now - time < $0 }) ?? true { continue }
             case .unasked: break
             }

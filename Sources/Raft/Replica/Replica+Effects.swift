@@ -56,13 +56,16 @@ extension Replica {
             {
                 send(.forwardAdmitted(receipt), to: peer, at: now)
             }
-        case .release(let promise, let peer): send(.promise(promise), to: peer, at: now)
+        case .release(let promise, let peer):
+            assert(core.isDurable(promise, for: peer), "promised state must be on disk")
+            send(.promise(promise), to: peer, at: now)
         case .sendEntries(let header, let last, let peer):
             if PendingMove.suspends(peer, core) { break }
             replication.send(
                 header, through: last, to: peer, frameHeader(at: now), log.window,
                 fetched: attachment.entries, &health, at: now.monotonic, into: &output)
         case .fetch(let index, let peer):
+            assert(index > core.log.base.index && index < log.window.first, "only entries that are evicted and not compacted are fetched")
             readLog(
                 from: index, through: min(log.window.first.previous, core.log.lastIndex),
                 for: .follower(peer))
@@ -81,6 +84,7 @@ extension Replica {
                     startOf: term, group: group, index: index, time: timekeeper.stamp(at: now),
                     secret: secret))
         case .commit(let index):
+            assert(index > applyQueue.dispatched, "an entry must commit before it is applied")
             if index > core.durability.durableIndex { disks.committedWithoutSync() }
             for (peer, awaited) in proposals.admissions.committed(through: index)
             where !core.commitsByItself(peer, through: awaited) {
@@ -219,6 +223,7 @@ extension Replica {
 
     private mutating func persist(_ request: PersistRequest, bringing entries: [LogEntry]) {
         if let index = request.truncateFrom {
+            assert(index > applyQueue.dispatched, "an applied entry must not be truncated")
             if let job = log.truncate(from: index, commit: core.commitIndex) {
                 output.logJobs.append(job)
             }
@@ -232,6 +237,7 @@ extension Replica {
                 appendToWindow(entry)
             }
         }
+        assert(request.appended.isEmpty || log.window.entry(at: core.log.lastIndex)?.term == core.log.lastTerm, "the entries to write must be those that the core has appended")
         log.write(request)
     }
 
@@ -251,6 +257,7 @@ extension Replica {
         guard let cut = log.map.firstNeeded(after: index),
             case .term(let term) = core.log.term(at: cut.last)
         else { return }
+        assert(cut.last <= snapshotIndex, "a snapshot must cover the compacted entries")
         step(.compacted(LogEnd(term: term, index: cut.last)), at: now)
         if shipper.isRetaining {
             output.readerJobs.append(

@@ -146,7 +146,9 @@ struct MembershipHandler: Sendable {
         }
         guard Self.isChanging(core) else { return }
         switch coordinator.nextStep(core, at: now) {
-        case .append(let configuration): output.request(Self.append(configuration))
+        case .append(let configuration):
+            assert(configuration.voters == core.configuration.voters || core.configuration.change?.isJoint == true, "voters change only by joint consensus")
+            output.request(Self.append(configuration))
         case .transferLeadership: output.request(.handOver)
         case nil: break
         }

@@ -75,6 +75,8 @@ struct MembershipCoordinator: Sendable {
         let next = try newest.configuration.changed(by: request.changes) {
             core.isReachable($0, at: now)
         }
+        assert(next.voters == newest.configuration.voters, "voters change only by joint consensus")
+        assert(next.highestID >= newest.configuration.highestID, "member ids must not be reused")
         if let change = next.change {
             // Current voters must be reachable now. Future voters count as reachable, because the change waits for
             // them.

@@ -197,6 +197,7 @@ extension LocalSnapshots {
     /// Records that a snapshot through the entry `last` has begun.
     /// - Parameter laterLogBytes: The bytes of the entries after `last`.
     mutating func begin(through last: LogEnd, laterLogBytes: Int) {
+        assert(last.index >= index, "a snapshot must not be older than the newest one")
         (needsFresh, needsReplacement) = (false, false)
         applyTime = Interval(nanoseconds: 0)
         inProgress = InProgress(
@@ -235,6 +236,7 @@ extension LocalSnapshots {
         (retryLogBytes, reclaimAttempt.logBytes) = (0, 0)
         logBytes -= finished.logBytes
         appliedBytes -= finished.appliedBytes
+        assert(logBytes >= 0 && appliedBytes >= 0, "a snapshot must not cover more than the log")
         return true
     }
 

@@ -226,6 +226,7 @@ struct SnapshotSender: Sendable {
     private mutating func fillWindow(of index: Int) -> [LogReader.Job] {
         var transfer = transfers[index]
         var reads: [LogReader.Job] = []
+        assert(transfer.acknowledged <= transfer.sent, "acknowledged bytes must count as sent")
         while transfer.sent < transfer.snapshot.byteCount,
             transfer.sent - transfer.acknowledged < transfer.pace.window * partBytes
         {
