@@ -63,7 +63,7 @@ extension Configuration: WireCodable {
 
     private var isSound: Bool {
         func areSound(_ voters: [MemberID], among members: [MemberID]) -> Bool {
-            1...Self.mostVoters ~= voters.count && Set(voters).count == voters.count
+            1...Self.maximumVoters ~= voters.count && Set(voters).count == voters.count
                 && Set(voters).isSubset(of: members)
         }
         let ids = members.map(\.id)

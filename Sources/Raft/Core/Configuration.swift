@@ -44,10 +44,12 @@ public struct Configuration: Sendable, Hashable {
     }
 
     /// Creates the first configuration of a group, in which all initial members are voters.
-    package init(founders: [Peer]) { self.init(members: founders, voters: founders.map(\.id)) }
+    package init(initialMembers: [Peer]) {
+        self.init(members: initialMembers, voters: initialMembers.map(\.id))
+    }
 
     /// The most voters a group may have.
-    package static let mostVoters = 9
+    package static let maximumVoters = 9
 
     /// The members that receive the log but do not vote, sorted by id.
     public var learners: [MemberID] { members.map(\.id).filter { !hasVote($0) } }
@@ -62,12 +64,12 @@ public struct Configuration: Sendable, Hashable {
 
     /// True if the member is a voter. During joint consensus, both the old and the new voters are.
     package func hasVote(_ member: MemberID) -> Bool {
-        voters.contains(member) || successors?.contains(member) ?? false
+        voters.contains(member) || incomingVoters?.contains(member) ?? false
     }
 
     /// True if the member may remain the leader. During joint consensus, only the new voters may.
     package func mayKeepLeading(_ member: MemberID) -> Bool {
-        (successors ?? voters).contains(member)
+        (incomingVoters ?? voters).contains(member)
     }
 
     /// A member's current or upcoming part in the configuration.
@@ -92,7 +94,7 @@ public struct Configuration: Sendable, Hashable {
     }
 
     /// The new voters during joint consensus, when ``voters`` holds the old ones; nil at any other time.
-    private var successors: [MemberID]? {
+    private var incomingVoters: [MemberID]? {
         guard let change, change.isJoint else { return nil }
         return change.voters
     }
@@ -103,8 +105,8 @@ public struct Configuration: Sendable, Hashable {
     /// The result is recomputed on every call, because incremental tracking is a common source of quorum bugs.
     package func reachedByQuorum<Value: Comparable>(_ value: (MemberID) -> Value) -> Value {
         let reached = Self.reached(voters, value)
-        guard let successors else { return reached }
-        return min(reached, Self.reached(successors, value))
+        guard let incomingVoters else { return reached }
+        return min(reached, Self.reached(incomingVoters, value))
     }
 
     private static func reached<Value: Comparable>(
@@ -130,7 +132,7 @@ public struct Configuration: Sendable, Hashable {
         func satisfies(_ voters: [MemberID]) -> Bool {
             voters.count(where: condition) >= Self.quorum(of: voters)
         }
-        return satisfies(voters) && successors.map(satisfies) ?? true
+        return satisfies(voters) && incomingVoters.map(satisfies) ?? true
     }
 
     /// How many voters make a majority.

@@ -73,7 +73,7 @@ public struct CoreOptions: Sendable, Hashable {
 
     /// How long the leader waits for its fastest followers to confirm its leadership for a read, before
     /// it asks all followers.
-    var readPatience: Interval { Interval(nanoseconds: heartbeatInterval.nanoseconds / 16) }
+    var readRoundTimeout: Interval { Interval(nanoseconds: heartbeatInterval.nanoseconds / 16) }
 
     /// A one-sentence description of the first invalid option; nil if all options are valid.
     package var problem: String? {

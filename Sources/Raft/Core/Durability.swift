@@ -26,7 +26,7 @@ package struct Durability: Sendable {
             case (.message(let new, let receiver), .message(let old, let otherReceiver)):
                 receiver == otherReceiver && new.isSameKind(as: old)
             case (.promise(let new, let receiver), .promise(let old, let otherReceiver)):
-                receiver == otherReceiver && new.says(atLeast: old)
+                receiver == otherReceiver && new.subsumes(old)
             case (.message, .promise), (.promise, .message): false
             }
         }
@@ -138,7 +138,7 @@ extension Message {
 }
 
 extension Promise {
-    fileprivate func says(atLeast other: Promise) -> Bool {
+    fileprivate func subsumes(_ other: Promise) -> Bool {
         switch (self, other) {
         case (.appendAccepted(let new), .appendAccepted(let old)):
             new.term == old.term && new.match >= old.match

@@ -14,7 +14,7 @@ package struct Leadership: Sendable {
 
     /// When the leader next has to act: to send the periodic heartbeat, or to ask all followers to confirm a read.
     var deadline: MonotonicTime {
-        reads.patienceEnd.map { min($0, heartbeatDeadline) } ?? heartbeatDeadline
+        reads.broadcastDeadline.map { min($0, heartbeatDeadline) } ?? heartbeatDeadline
     }
 
     init(heartbeatDeadline: MonotonicTime) {
@@ -55,18 +55,18 @@ struct Lease: Sendable {
     ///
     /// Voters ignore their lease promises in a leadership transfer, and the successor may receive
     /// `TimeoutNow` at any later time.
-    var isVoid = false
+    var isRevoked = false
 
-    private static let mostSent = 64
+    private static let maximumPendingRounds = 64
 
-    func holds(at now: MonotonicTime) -> Bool { !isVoid && now < end }
+    func holds(at now: MonotonicTime) -> Bool { !isRevoked && now < end }
 
     /// Ends the leader lease until a majority answers another heartbeat round.
-    mutating func forget() { end = .zero }
+    mutating func expire() { end = .zero }
 
     mutating func sending(_ round: UInt64, at now: MonotonicTime) {
         assert(round > (sent.last?.round ?? 0), "lease rounds must increase")
-        if sent.count == Self.mostSent { sent.removeFirst(1) }
+        if sent.count == Self.maximumPendingRounds { sent.removeFirst(1) }
         sent.append((round, now))
     }
 
@@ -112,10 +112,10 @@ struct ReadRounds: Sendable {
     ///
     /// Heartbeats that confirm reads go only to these voters. Replies from the others would arrive too late to matter,
     /// and would cost extra messages.
-    var quickest: [MemberID] = []
+    var fastestFollowers: [MemberID] = []
     /// When to send the current heartbeat round to all followers, if the fastest ones have not answered it by then; nil
     /// if no round waits for the fastest followers alone.
-    var patienceEnd: MonotonicTime?
+    var broadcastDeadline: MonotonicTime?
 
     /// Whether some read waits for a heartbeat round that has not been started.
     var needsRound: Bool { (waiting.last?.round ?? 0) > started }

@@ -55,19 +55,19 @@ package struct Progress: Sendable {
     private var lastReceived: LogIndex?
     private var probeSent = MonotonicTime.zero
     /// When the follower last reported progress, or when entries were sent with none in flight, whichever is later.
-    private var quietSince = MonotonicTime.zero
+    private var lastProgress = MonotonicTime.zero
     /// The retransmission timeout, in heartbeat intervals.
     ///
     /// Each retransmission doubles it (RFC 6298 §5.5), and each timely acknowledgment halves it. Without this
     /// backoff, on a connection whose delay exceeds the timeout, duplicates would pile up ahead of new entries
     /// indefinitely.
-    private var patience: UInt64 = 1
+    private var retransmitIntervals: UInt64 = 1
     /// True after entries were retransmitted. The next acknowledgment may be for either transmission, so it does not
     /// shorten the retransmission timeout.
-    private var hasRepeated = false
+    private var hasRetransmitted = false
 
     /// The upper limit of the retransmission timeout, in heartbeat intervals.
-    private static let longestPatience: UInt64 = 64
+    private static let maximumRetransmitIntervals: UInt64 = 64
     /// Each multiple of this many bytes in flight allows one more heartbeat interval for a reply.
     ///
     /// A large entry takes long to transfer, and retransmitting it too early would only delay it further.
@@ -112,7 +112,7 @@ package struct Progress: Sendable {
         case .replicate:
             guard last >= next else { return }
             assert((inflight.last?.last ?? .zero) < next, "messages in flight must not overlap")
-            if inflight.isEmpty { quietSince = now }
+            if inflight.isEmpty { lastProgress = now }
             inflight.append(Inflight(last: last, byteCount: byteCount))
             inflightBytes += byteCount
             next = last.next
@@ -126,8 +126,8 @@ package struct Progress: Sendable {
         arrived(through: index)
         let isNew = index > match
         if isNew {
-            if !hasRepeated { patience = max(1, patience / 2) }
-            hasRepeated = false
+            if !hasRetransmitted { retransmitIntervals = max(1, retransmitIntervals / 2) }
+            hasRetransmitted = false
         }
         match = max(match, index)
         next = max(next, match.next)
@@ -173,8 +173,8 @@ package struct Progress: Sendable {
     /// In replicate mode, probing starts after the match index. In the other modes it starts at the current next
     /// index, because the match index may still be zero, and starting there would send the whole log again.
     package mutating func connected() {
-        patience = 1
-        hasRepeated = false
+        retransmitIntervals = 1
+        hasRetransmitted = false
         switch mode {
         case .probe, .snapshot: startProbing(at: next)
         case .replicate: startProbing(at: match.next)
@@ -220,32 +220,32 @@ package struct Progress: Sendable {
     /// Entries count as lost if they have not arrived a whole heartbeat interval after they were sent, and the
     /// follower has made no progress for the retransmission timeout. Counting replies would not measure that time,
     /// because read rounds also cause heartbeat replies.
-    package mutating func heardReceived(
+    package mutating func recordReceived(
         _ received: LogIndex, interval: Interval, at now: MonotonicTime
     ) {
         let bytesTime = UInt64(inflightBytes) / Self.bytesPerInterval
         let interval = interval * (1 + bytesTime)
-        let isNews = lastReceived != received
+        let isNew = lastReceived != received
         lastReceived = received
         switch mode {
         case .snapshot: break
         case .probe:
-            guard now - probeSent >= interval * patience else { return }
+            guard now - probeSent >= interval * retransmitIntervals else { return }
             mode = .probe(isAwaitingReply: false)
-            losePatience()
+            backOff()
         case .replicate:
-            if isNews { quietSince = now }
+            if isNew { lastProgress = now }
             let hadTimeToArrive = received < sentBeforePreviousHeartbeat
-            let isOutOfPatience =
-                patience == 1 && bytesTime == 0 || now - quietSince >= interval * patience
-            guard hadTimeToArrive, !isNews, isOutOfPatience else { return }
+            let hasTimedOut =
+                retransmitIntervals == 1 && bytesTime == 0 || now - lastProgress >= interval * retransmitIntervals
+            guard hadTimeToArrive, !isNew, hasTimedOut else { return }
             startProbing(at: match.next)
-            losePatience()
+            backOff()
         }
     }
 
-    private mutating func losePatience() {
-        patience = min(Self.longestPatience, 2 * patience)
-        hasRepeated = true
+    private mutating func backOff() {
+        retransmitIntervals = min(Self.maximumRetransmitIntervals, 2 * retransmitIntervals)
+        hasRetransmitted = true
     }
 }

@@ -24,7 +24,7 @@ extension RaftCore {
     ///
     /// A member that loses its vote through an uncommitted entry may still be needed as the leader. The remaining
     /// voters may lack that entry, and then cannot get the vote of a member that has it (§4.2.2).
-    private var mayLead: Bool {
+    private var mayCampaign: Bool {
         configuration.hasVote(id)
             || configurations.step(at: commitIndex).configuration.hasVote(id)
     }
@@ -35,13 +35,13 @@ extension RaftCore {
         let earliest: MonotonicTime = max(promisedUntil, campaignsFrom)
         guard now >= earliest else {
             let delay = options.electionDelayAfterDisconnect
-            electionDeadline = earliest + draw(delay.lowerBound, delay.upperBound)
+            electionDeadline = earliest + randomInterval(delay.lowerBound, delay.upperBound)
             return
         }
         restartElectionTimer(now)
         leader = nil
         leaderContact = nil
-        if yields, yieldCount < 4 { return yieldCount += 1 }
+        if defersCampaigns, skippedCampaigns < 4 { return skippedCampaigns += 1 }
         // The request goes to learners too, and is sent even if this member is not a voter. If this member was
         // removed without knowing it, a receiver replies with a dismissal. The only members left to do so may be ones
         // that were learners when it was removed.
@@ -49,7 +49,7 @@ extension RaftCore {
         for member in configuration.members where member.id != id {
             effects.add(.send(.preVoteRequest(request), to: member.id))
         }
-        guard mayLead else { return }
+        guard mayCampaign else { return }
         role = .preCandidate
         campaign = Campaign()
         countVote(of: id, as: .preCandidate, at: now, into: &effects)
@@ -61,7 +61,7 @@ extension RaftCore {
         let end: MonotonicTime = exchange(&campaignsFrom, with: .zero)
         guard now < end, electionDeadline >= end else { return }
         let delay: ClosedRange<Interval> = options.electionDelayAfterDisconnect
-        electionDeadline = now + draw(delay.lowerBound, delay.upperBound)
+        electionDeadline = now + randomInterval(delay.lowerBound, delay.upperBound)
     }
 
     /// Becomes a candidate: increments the term, votes for itself, and requests the other voters' votes.
@@ -71,7 +71,7 @@ extension RaftCore {
     ) {
         assert(isTransfer || role == .preCandidate, "an election needs a pre-vote or a transfer")
         assert(isTransfer || now >= promisedUntil, "a lease promise forbids campaigning")
-        assert(mayLead, "only a voter may become a candidate")
+        assert(mayCampaign, "only a voter may become a candidate")
         restartElectionTimer(now)
         role = .candidate
         leader = nil
@@ -84,7 +84,7 @@ extension RaftCore {
         let request = VoteRequest(term: term, logEnd: logEnd, isTransfer: isTransfer)
         for member in configuration.members
         where member.id != id && configuration.hasVote(member.id) {
-            promise(.voteRequest(request), coveringLogTo: .zero, to: member.id, into: &effects)
+            sendOnceDurable(.voteRequest(request), coveringLogTo: .zero, to: member.id, into: &effects)
         }
         // The candidate's own vote is counted only once it is on disk, like any other vote. See `persisted`.
     }
@@ -119,7 +119,7 @@ extension RaftCore {
             let reply = PreVoteReply(term: request.prospectiveTerm, isGranted: true)
             effects.add(.send(.preVoteReply(reply), to: sender))
         } else {
-            say(
+            sendOnceTermIsDurable(
                 .preVoteReply(PreVoteReply(term: term, isGranted: false)), to: sender,
                 into: &effects)
         }
@@ -154,7 +154,7 @@ extension RaftCore {
         observe(request.term, at: now, into: &effects)
         let hasVote = hardState.vote == nil || hardState.vote == sender
         guard request.term == term, hasVote, leader == nil, request.logEnd >= logEnd else {
-            say(.voteRefused(VoteRefused(term: term)), to: sender, into: &effects)
+            sendOnceTermIsDurable(.voteRefused(VoteRefused(term: term)), to: sender, into: &effects)
             return
         }
         if hardState.vote == nil {
@@ -164,7 +164,7 @@ extension RaftCore {
         }
         // Granting a vote ends this member's own pre-vote, if any, and restarts its election timer.
         becomeFollower(of: nil, at: now, into: &effects)
-        promise(
+        sendOnceDurable(
             .voteGranted(VoteGranted(term: term)), coveringLogTo: .zero, to: sender, into: &effects)
     }
 
@@ -175,6 +175,6 @@ extension RaftCore {
         guard role == .follower, member == leader else { return }
         leaderContact = nil
         let delay = options.electionDelayAfterDisconnect
-        electionDeadline = min(electionDeadline, now + draw(delay.lowerBound, delay.upperBound))
+        electionDeadline = min(electionDeadline, now + randomInterval(delay.lowerBound, delay.upperBound))
     }
 }

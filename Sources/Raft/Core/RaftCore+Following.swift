@@ -5,7 +5,7 @@ extension RaftCore {
     /// Accepts the sender as the leader and restarts the election timer, unless its term is stale.
     /// - Returns: False if the sender's term is older than this member's. The caller still replies, so that the old
     ///   leader learns the new term and steps down.
-    private mutating func follows(
+    private mutating func acceptLeader(
         _ sender: MemberID, of leaderTerm: Term, at now: MonotonicTime,
         into effects: inout Effects
     ) -> Bool {
@@ -26,7 +26,7 @@ extension RaftCore {
         _ heartbeat: Heartbeat, from sender: MemberID, at now: MonotonicTime,
         into effects: inout Effects
     ) {
-        let isCurrent = follows(sender, of: heartbeat.term, at: now, into: &effects)
+        let isCurrent = acceptLeader(sender, of: heartbeat.term, at: now, into: &effects)
         if isCurrent { follow(commit: heartbeat.commit, into: &effects) }
         var reply = HeartbeatReply(
             term: term, round: isCurrent ? heartbeat.round : 0, received: matched,
@@ -36,26 +36,26 @@ extension RaftCore {
             promisedUntil = max(promisedUntil, now + options.electionTimeoutMinimum)
             if isPromiseRecorded { reply.promise = options.electionTimeoutMinimum }
         }
-        say(.heartbeatReply(reply), to: sender, into: &effects)
+        sendOnceTermIsDurable(.heartbeatReply(reply), to: sender, into: &effects)
     }
 
     mutating func receive(
         _ header: AppendHeader, _ entries: [EntryStub], from sender: MemberID,
         at now: MonotonicTime, into effects: inout Effects
     ) {
-        guard follows(sender, of: header.term, at: now, into: &effects),
-            has(header.previous)
+        guard acceptLeader(sender, of: header.term, at: now, into: &effects),
+            logContains(header.previous)
         else {
             reject(header, from: sender, into: &effects)
             return
         }
         let end = header.previous.index + entries.count
         store(entries, after: header.previous.index, into: &effects)
-        assert(has(LogEnd(term: entries.last?.term ?? header.previous.term, index: end)), "the log must match the leader's through the end of an accepted message")
+        assert(logContains(LogEnd(term: entries.last?.term ?? header.previous.term, index: end)), "the log must match the leader's through the end of an accepted message")
         matched = max(matched, end)
         follow(commit: header.commit, into: &effects)
         commitSyncedEntries(into: &effects)
-        promise(
+        sendOnceDurable(
             .appendAccepted(AppendAccepted(term: term, match: end)), coveringLogTo: end,
             to: sender, into: &effects)
     }
@@ -63,7 +63,7 @@ extension RaftCore {
     /// True if the log has an entry with this index and term (the consistency check of AppendEntries).
     ///
     /// A compacted index counts as a match. That entry is committed, so the current leader has the same one.
-    func has(_ entry: LogEnd) -> Bool {
+    func logContains(_ entry: LogEnd) -> Bool {
         switch log.term(at: entry.index) {
         case .term(let term): term == entry.term
         case .compacted: true
@@ -90,7 +90,7 @@ extension RaftCore {
         // check, so this happens only when the sender's term is stale. The hint then has term zero.
         var hint = LogEnd(term: .zero, index: common)
         if case .term(let term) = log.term(at: common) { hint = LogEnd(term: term, index: common) }
-        say(
+        sendOnceTermIsDurable(
             .appendRejected(
                 AppendRejected(
                     term: term, rejected: header.previous.index, hint: hint,
@@ -107,7 +107,7 @@ extension RaftCore {
     ) {
         var present = 0
         while present < entries.count,
-            has(LogEnd(term: entries[present].term, index: previous + (present + 1)))
+            logContains(LogEnd(term: entries[present].term, index: previous + (present + 1)))
         { present += 1 }
         guard present < entries.count else { return }
         let first = previous + (present + 1)

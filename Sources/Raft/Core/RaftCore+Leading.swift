@@ -12,18 +12,18 @@ extension RaftCore {
         campaign = nil
         leaderContact = nil
         leadership = Leadership(heartbeatDeadline: options.heartbeatDeadline(after: now))
-        admitMembers(next: log.lastIndex.next, at: now)
+        trackNewMembers(next: log.lastIndex.next, at: now)
         // Append a no-op entry. Entries of earlier terms are committed only together with one of this term (§3.6.2).
         let index = log.lastIndex.next
         effects.add(.startTerm(term, at: index))
-        appendOwn(
+        appendAsLeader(
             [EntryStub(term: term, byteCount: LogEntry.termStartLength(at: index))], at: now,
             into: &effects)
         broadcastHeartbeat(at: now, into: &effects)
     }
 
     /// Appends new entries to the leader's log, and writes and replicates them in parallel (§10.2.1).
-    mutating func appendOwn(
+    mutating func appendAsLeader(
         _ entries: [EntryStub], at now: MonotonicTime, into effects: inout Effects
     ) {
         precondition(mayAppend, "only a leader that means to go on appends entries of its own")
@@ -36,7 +36,7 @@ extension RaftCore {
             }
             precondition(mayChangeMembers, "members changed before the last change is committed")
             append(entry)
-            admitMembers(next: first, at: now)
+            trackNewMembers(next: first, at: now)
         }
         persist(appended: first..<log.lastIndex.next, into: &effects)
         replicateToAll(at: now, into: &effects)
@@ -61,9 +61,9 @@ extension RaftCore {
             becomeFollower(of: nil, at: now, into: &effects)
             return
         }
-        giveUpTransfer(at: now)
-        tellSuccessor(at: now, into: &effects)
-        forgetDeparted(at: now)
+        abortTransferIfExpired(at: now)
+        sendTimeoutNowIfReady(at: now, into: &effects)
+        pruneRemovedFollowers(at: now)
         for position in self.leadership?.progress.indices ?? 0..<0 {
             self.leadership?.progress[position].heartbeatIntervalPassed()
         }
@@ -75,35 +75,35 @@ extension RaftCore {
 
     /// Starts to track the progress of any new members in the current configuration.
     /// - Parameter next: The initial next index of the new members.
-    private mutating func admitMembers(next: LogIndex, at now: MonotonicTime) {
+    private mutating func trackNewMembers(next: LogIndex, at now: MonotonicTime) {
         let others = configuration.members.map(\.id).filter { $0 != id }
         leadership?.admit(others, next: next, now: now)
         // End the lease, because the voters that granted it may not be a majority of the new configuration.
-        leadership?.lease.forget()
+        leadership?.lease.expire()
     }
 
     /// Stops replicating to removed members that have disconnected or no longer reply.
     ///
     /// Until then, a removed member keeps getting entries. That lets it learn of its removal, and finish the requests
     /// that its clients are waiting for.
-    private mutating func forgetDeparted(at now: MonotonicTime) {
+    private mutating func pruneRemovedFollowers(at now: MonotonicTime) {
         guard let progress = leadership?.progress, progress.count >= configuration.members.count
         else { return }
         let served = progress.filter { other in
-            configuration.contains(other.member) || isHeard(other, at: now)
+            configuration.contains(other.member) || isRecentlyActive(other, at: now)
         }
         leadership?.progress = served
         assert(configuration.members.allSatisfy { $0.id == id || served.position(of: $0.id) != nil }, "the leader must track every member of the configuration")
     }
 
     /// The number of removed members that the leader still replicates to.
-    package var departedCount: Int {
+    package var removedFollowerCount: Int {
         guard let count = leadership?.progress.count else { return 0 }
         return max(0, count + 1 - configuration.members.count)
     }
 
     /// True if the follower is connected and has replied within the minimum election timeout.
-    package func isHeard(_ progress: Progress, at now: MonotonicTime) -> Bool {
+    package func isRecentlyActive(_ progress: Progress, at now: MonotonicTime) -> Bool {
         !progress.isDisconnected && now - progress.lastContact < options.electionTimeoutMinimum
     }
 
@@ -116,8 +116,8 @@ extension RaftCore {
             leadership.reads.started += 1
             leadership.lease.sending(leadership.reads.started, at: now)
         }
-        leadership.reads.quickest.removeAll(keepingCapacity: true)
-        leadership.reads.patienceEnd = nil
+        leadership.reads.fastestFollowers.removeAll(keepingCapacity: true)
+        leadership.reads.broadcastDeadline = nil
         self.leadership = leadership
         for progress in leadership.progress { sendHeartbeat(to: progress.member, into: &effects) }
     }
@@ -246,7 +246,7 @@ extension RaftCore {
         let isNew = leadership?.progress[position].accepted(match) ?? false
         guard isNew else { return }
         advanceCommit(at: now, into: &effects)
-        tellSuccessor(at: now, into: &effects)
+        sendTimeoutNowIfReady(at: now, into: &effects)
     }
 
     mutating func receive(
@@ -257,10 +257,10 @@ extension RaftCore {
         leadership?.progress[position].lastContact = now
         let common = log.lastIndex(
             upTo: rejection.hint.index, withTermAtMost: rejection.hint.term)
-        let isNews =
+        let isNew =
             leadership?.progress[position]
             .rejected(rejection.rejected, in: rejection.attempt, resumingAt: common.next) ?? false
-        if isNews { replicate(to: position, at: now, into: &effects) }
+        if isNew { replicate(to: position, at: now, into: &effects) }
     }
 
     mutating func receive(
@@ -274,9 +274,9 @@ extension RaftCore {
             // the reply as that acknowledgment.
             accepted(reply.durable, at: position, now, into: &effects)
         }
-        leadership?.progress[position].heardReceived(
+        leadership?.progress[position].recordReceived(
             reply.received, interval: options.heartbeatInterval, at: now)
-        if isWriting(reply) { leadership?.progress[position].arrived(through: reply.received) }
+        if hasSmallSyncBacklog(reply) { leadership?.progress[position].arrived(through: reply.received) }
         let round = leadership?.progress[position].confirmedRound ?? 0
         leadership?.progress[position].confirmedRound = max(round, reply.round)
         if reply.received > reply.durable, reply.round >= round {
@@ -287,7 +287,7 @@ extension RaftCore {
             leadership?.progress[position].promisedRound = max(promised, reply.round)
             renewLease()
         }
-        noteQuickness(of: sender)
+        addFastFollower(of: sender)
         confirmReads(at: now, into: &effects)
         replicate(to: position, at: now, into: &effects)
     }
@@ -296,7 +296,7 @@ extension RaftCore {
     ///
     /// Flow control then counts entries as delivered when they are received, not when they are synced. So a follower
     /// whose disk hangs can still apply the entries that the others have committed, and serve reads.
-    private func isWriting(_ reply: HeartbeatReply) -> Bool {
+    private func hasSmallSyncBacklog(_ reply: HeartbeatReply) -> Bool {
         guard reply.durable.next >= sizes.first else { return false }
         let unsynced = sizes.byteCount(after: reply.durable)
         return unsynced - sizes.byteCount(after: reply.received) < options.unwrittenBytes

@@ -6,10 +6,10 @@
 extension RaftCore {
     /// The most by which a peer's term may plausibly exceed this member's. Such a gap would take years
     /// of back-to-back elections.
-    static let termLead: UInt64 = 1 << 32
+    static let maximumTermGap: UInt64 = 1 << 32
     /// The most by which a peer's index may plausibly exceed this member's last index. Such a gap would
     /// take decades of writes.
-    static let indexLead: UInt64 = 1 << 48
+    static let maximumIndexGap: UInt64 = 1 << 48
 
     /// Checks an incoming message against this member's state.
     /// - Returns: A description of what was expected instead, or nil if the message is plausible.
@@ -65,13 +65,13 @@ extension RaftCore {
     }
 
     private func objection(to theirs: Term) -> String? {
-        guard theirs > term, theirs.rawValue - term.rawValue > Self.termLead else { return nil }
+        guard theirs > term, theirs.rawValue - term.rawValue > Self.maximumTermGap else { return nil }
         return "a term near \(term), not \(theirs)"
     }
 
     private func objection(to index: LogIndex) -> String? {
         let last = log.lastIndex
-        guard index > last, index.rawValue - last.rawValue > Self.indexLead else { return nil }
+        guard index > last, index.rawValue - last.rawValue > Self.maximumIndexGap else { return nil }
         return "an index near the last log index \(last), not \(index)"
     }
 
@@ -90,7 +90,7 @@ extension RaftCore {
         }
         let claims: [LogEnd] =
             [header.previous] + entries.map { LogEnd(term: $0.term, index: $0.index) }
-        return claims.first { $0.index <= commitIndex && ($0.term > committed || !has($0)) }?.index
+        return claims.first { $0.index <= commitIndex && ($0.term > committed || !logContains($0)) }?.index
     }
 
     /// Rejects a second leader in the current term (Election Safety, dissertation Figure 3.2).
@@ -111,13 +111,13 @@ extension RaftCore {
     /// (Leader Append-Only).
     private func objection(to entries: [EntryStub], after header: AppendHeader) -> String? {
         let settled = header.term == term ? max(commitIndex, matched) : commitIndex
-        guard header.term >= term, header.previous.index < settled, has(header.previous) else {
+        guard header.term >= term, header.previous.index < settled, logContains(header.previous) else {
             return nil
         }
         for (offset, entry) in entries.enumerated() {
             let index = header.previous.index + (offset + 1)
             guard index <= settled else { return nil }
-            if !has(LogEnd(term: entry.term, index: index)) {
+            if !logContains(LogEnd(term: entry.term, index: index)) {
                 return "entry \(index) to match the local log, not to have term \(entry.term)"
             }
         }

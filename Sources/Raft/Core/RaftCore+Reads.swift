@@ -19,7 +19,7 @@ extension RaftCore {
         assert(usesLeases || leaseEnd(at: now) == nil, "a lease must end when leases are disabled")
         assert(leadership?.transfer?.successor == nil || leaseEnd(at: now) == nil, "a lease must end when TimeoutNow is sent")
         if hasCommittedInTerm, needed == commitIndex,
-            isAttested(origin) || leadership?.lease.holds(at: now) == true
+            isQuorumWithRequester(origin) || leadership?.lease.holds(at: now) == true
         {
             answer(origin, at: commitIndex, into: &effects)
             return
@@ -36,7 +36,7 @@ extension RaftCore {
     /// A follower sends its request after the read has arrived, and the request carries the current term. So neither
     /// member had voted in a later term when the read arrived. If the two are a majority, no later leader can have
     /// existed at that time. In a group of three voters, the leader and any other voter are a majority.
-    private func isAttested(_ origin: ReadRounds.Origin) -> Bool {
+    private func isQuorumWithRequester(_ origin: ReadRounds.Origin) -> Bool {
         switch origin {
         case .local: configuration.quorumSatisfies { $0 == id }
         case .peer(let member, _): configuration.quorumSatisfies { $0 == id || $0 == member }
@@ -48,7 +48,7 @@ extension RaftCore {
     ) {
         assert(role == .leader, "only a leader may confirm a read")
         assert(index <= commitIndex, "a confirmed read index must be committed")
-        assert(has(LogEnd(term: term, index: index)), "a read index must cover all earlier terms")
+        assert(logContains(LogEnd(term: term, index: index)), "a read index must cover all earlier terms")
         switch origin {
         case .local(let id): effects.add(.readable(id, at: index))
         case .peer(let member, let id):
@@ -65,11 +65,11 @@ extension RaftCore {
         else { return }
         assert(reads.waiting.last?.round == reads.started + 1, "a read must not skip a round")
         leadership?.reads.started += 1
-        if usesLeases || !isMajority(reads.quickest) {
+        if usesLeases || !isMajority(reads.fastestFollowers) {
             broadcastHeartbeat(at: now, into: &effects)
         } else {
-            leadership?.reads.patienceEnd = now + options.readPatience
-            for member in reads.quickest { sendHeartbeat(to: member, into: &effects) }
+            leadership?.reads.broadcastDeadline = now + options.readRoundTimeout
+            for member in reads.fastestFollowers { sendHeartbeat(to: member, into: &effects) }
         }
         confirmReads(at: now, into: &effects)
     }
@@ -81,20 +81,20 @@ extension RaftCore {
 
     /// Records a voter that has replied as one of the fastest followers, which are asked to confirm reads, unless they
     /// already are a majority with the leader.
-    mutating func noteQuickness(of member: MemberID) {
-        guard let quickest = leadership?.reads.quickest, !isMajority(quickest),
-            !quickest.contains(member), configuration.hasVote(member)
+    mutating func addFastFollower(of member: MemberID) {
+        guard let fastestFollowers = leadership?.reads.fastestFollowers, !isMajority(fastestFollowers),
+            !fastestFollowers.contains(member), configuration.hasVote(member)
         else { return }
-        leadership?.reads.quickest.append(member)
+        leadership?.reads.fastestFollowers.append(member)
     }
 
     /// Stops relying on a disconnected member to confirm reads. If a read is waiting for it, all followers are asked.
-    mutating func forgetQuickness(
+    mutating func removeFastFollower(
         of member: MemberID, at now: MonotonicTime, into effects: inout Effects
     ) {
-        guard let reads = leadership?.reads, reads.quickest.contains(member) else { return }
-        if reads.patienceEnd == nil {
-            leadership?.reads.quickest.removeAll { $0 == member }
+        guard let reads = leadership?.reads, reads.fastestFollowers.contains(member) else { return }
+        if reads.broadcastDeadline == nil {
+            leadership?.reads.fastestFollowers.removeAll { $0 == member }
         } else {
             broadcastHeartbeat(at: now, into: &effects)
         }
@@ -108,12 +108,12 @@ extension RaftCore {
     /// Turns leader leases on or off. A lease promise that this member has made as a follower still runs to its end.
     mutating func setUsesLeases(_ isOn: Bool) {
         usesLeases = isOn
-        if !isOn { leadership?.lease.forget() }
+        if !isOn { leadership?.lease.expire() }
     }
 
     /// Keeps this member from voting while a lease promise that it may have made before its restart could still run.
     /// - Parameter length: The recorded length of its lease promises. Releases before 0.5.0 recorded none.
-    mutating func keepEarlierPromise(lasting length: Interval, at now: MonotonicTime) {
+    mutating func restoreLeasePromise(lasting length: Interval, at now: MonotonicTime) {
         guard term > .zero, configuration.voters != [id] else { return }
         promisedUntil = now + max(length, options.electionTimeoutMinimum)
     }
@@ -146,7 +146,7 @@ extension RaftCore {
                 ? started : progress.position(of: member).map { progress[$0].confirmedRound } ?? 0
         }
         if leadership.reads.confirmed == leadership.reads.started {
-            leadership.reads.patienceEnd = nil
+            leadership.reads.broadcastDeadline = nil
         }
         while let read = leadership.reads.waiting.first,
             read.round <= leadership.reads.confirmed, let index = read.index

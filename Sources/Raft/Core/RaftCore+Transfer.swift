@@ -14,10 +14,10 @@ package struct Transfer: Sendable {
 // whole log, and then sends it `TimeoutNow`, which starts an election immediately.
 extension RaftCore {
     /// True if this member may append new entries: it is the leader, and is not transferring leadership.
-    package var mayAppend: Bool { role == .leader && !isHandingOver }
+    package var mayAppend: Bool { role == .leader && !isTransferringLeadership }
 
     /// True while this member is the leader and a leadership transfer is in progress.
-    package var isHandingOver: Bool { leadership?.transfer != nil }
+    package var isTransferringLeadership: Bool { leadership?.transfer != nil }
 
     /// Starts a leadership transfer.
     ///
@@ -30,46 +30,46 @@ extension RaftCore {
         guard let leadership, leadership.transfer == nil else { return }
         let transfer = Transfer(
             wanted: successor, deadline: now + options.electionTimeoutMinimum)
-        guard leadership.progress.contains(where: { mayFollow($0, by: transfer, at: now) }) else {
+        guard leadership.progress.contains(where: { isTransferTarget($0, by: transfer, at: now) }) else {
             return
         }
         self.leadership?.transfer = transfer
-        tellSuccessor(at: now, into: &effects)
+        sendTimeoutNowIfReady(at: now, into: &effects)
     }
 
     /// Sends `TimeoutNow` to the successor if it has the whole log.
     ///
     /// Repeating the message is harmless. The first one raises the successor's term, so it ignores the others.
-    mutating func tellSuccessor(at now: MonotonicTime, into effects: inout Effects) {
-        guard isHandingOver, let leadership, let transfer = leadership.transfer else { return }
+    mutating func sendTimeoutNowIfReady(at now: MonotonicTime, into effects: inout Effects) {
+        guard isTransferringLeadership, let leadership, let transfer = leadership.transfer else { return }
         let successor = leadership.progress.first {
-            $0.match == log.lastIndex && mayFollow($0, by: transfer, at: now)
+            $0.match == log.lastIndex && isTransferTarget($0, by: transfer, at: now)
         }
         guard let successor else { return }
         assert(transfer.successor == nil || transfer.successor == successor.member, "a transfer must have one successor at a time")
         self.leadership?.transfer?.successor = successor.member
         // The successor may campaign at any time from now on, and lease promises do not stop votes for a transfer. So
         // the lease is unsafe for the rest of this term, even if the transfer is abandoned.
-        self.leadership?.lease.isVoid = true
+        self.leadership?.lease.isRevoked = true
         effects.add(.send(.timeoutNow(TimeoutNow(term: term)), to: successor.member))
     }
 
-    private func mayFollow(
+    private func isTransferTarget(
         _ progress: Progress, by transfer: Transfer, at now: MonotonicTime
     ) -> Bool {
         (transfer.successor ?? transfer.wanted ?? progress.member) == progress.member
-            && maySucceed(progress, at: now)
+            && isEligibleSuccessor(progress, at: now)
     }
 
     /// True if leadership can be transferred to a follower: it stays a voter, is responsive, and is not degraded, that
     /// is, held back by a slow disk, slow applying or bad links.
-    func maySucceed(_ progress: Progress, at now: MonotonicTime) -> Bool {
-        configuration.mayKeepLeading(progress.member) && isHeard(progress, at: now)
+    func isEligibleSuccessor(_ progress: Progress, at now: MonotonicTime) -> Bool {
+        configuration.mayKeepLeading(progress.member) && isRecentlyActive(progress, at: now)
             && !degradedMembers.contains(progress.member)
     }
 
     /// Abandons the leadership transfer if its deadline has passed, so that the leader resumes appending.
-    mutating func giveUpTransfer(at now: MonotonicTime) {
+    mutating func abortTransferIfExpired(at now: MonotonicTime) {
         guard let transfer = leadership?.transfer, now >= transfer.deadline else { return }
         leadership?.transfer = nil
     }
@@ -78,18 +78,18 @@ extension RaftCore {
     ///
     /// If it was the successor in a transfer, the leader picks another one, or abandons the transfer if none is
     /// eligible.
-    mutating func lost(
+    mutating func followerDisconnected(
         _ member: MemberID, at now: MonotonicTime, into effects: inout Effects
     ) {
         guard var leadership, let position = leadership.position(of: member) else { return }
         leadership.progress[position].isDisconnected = true
         if var transfer = leadership.transfer {
             if transfer.successor == member { transfer.successor = nil }
-            let isPossible = leadership.progress.contains { mayFollow($0, by: transfer, at: now) }
+            let isPossible = leadership.progress.contains { isTransferTarget($0, by: transfer, at: now) }
             leadership.transfer = isPossible ? transfer : nil
         }
         self.leadership = leadership
-        tellSuccessor(at: now, into: &effects)
+        sendTimeoutNowIfReady(at: now, into: &effects)
     }
 
     /// Starts an election immediately, without a pre-vote, because the leader is transferring leadership to this

@@ -55,11 +55,11 @@ package struct RaftCore: Sendable {
     var busyUntil: MonotonicTime = .zero
     /// True while this member is degraded, that is, held back by a slow disk, slow applying or bad links. It then lets
     /// a few election timeouts pass before it campaigns, so that a healthy member can win.
-    var yields: Bool = false
+    var defersCampaigns: Bool = false
     /// A member that has not heard from a leader since its start does not campaign before this time. It still votes.
     var campaignsFrom: MonotonicTime = .zero
     /// The election timeouts that this member has let pass in favor of healthy members since it last knew a leader.
-    var yieldCount: Int = 0
+    var skippedCampaigns: Int = 0
     /// The members held back by a slow disk, slow applying or bad links. Leadership is not transferred to them.
     var degradedMembers: [MemberID] = []
     /// When this member last heard from the leader; nil if it knows no leader, or the leader's connection broke.
@@ -156,7 +156,7 @@ package struct RaftCore: Sendable {
         case .persisted(let token):
             persisted(through: token, at: now, into: &effects)
         case .append(let entries):
-            appendOwn(entries, at: now, into: &effects)
+            appendAsLeader(entries, at: now, into: &effects)
         case .read(let id):
             read(.local(id), at: now, into: &effects)
         case .fetched(let member, let first, let last, let byteCount):
@@ -180,8 +180,8 @@ package struct RaftCore: Sendable {
             connected(member, at: now, into: &effects)
         case .disconnected(let member):
             disconnected(member, at: now)
-            lost(member, at: now, into: &effects)
-            forgetQuickness(of: member, at: now, into: &effects)
+            followerDisconnected(member, at: now, into: &effects)
+            removeFastFollower(of: member, at: now, into: &effects)
         }
         let after = RoleState(role: role, term: term, leader: leader)
         if after != before { effects.add(.roleChanged(after)) }
@@ -285,7 +285,7 @@ extension RaftCore {
 
 extension RaftCore {
     /// Sends a message that carries the current term, or holds it until that term is on disk.
-    mutating func say(_ message: Message, to receiver: MemberID, into effects: inout Effects) {
+    mutating func sendOnceTermIsDurable(_ message: Message, to receiver: MemberID, into effects: inout Effects) {
         assert(message.term == term, "a reply must carry the current term")
         if durability.isTermDurable {
             effects.add(.send(message, to: receiver))
@@ -295,7 +295,7 @@ extension RaftCore {
     }
 
     /// Sends a vote request, vote or acknowledgment once the term, the vote and the log through `index` are on disk.
-    mutating func promise(
+    mutating func sendOnceDurable(
         _ promise: Promise, coveringLogTo index: LogIndex, to receiver: MemberID,
         into effects: inout Effects
     ) {
@@ -346,7 +346,7 @@ extension RaftCore {
         of newLeader: MemberID?, at now: MonotonicTime, into effects: inout Effects
     ) {
         if leadership != nil { effects.add(.readsLost) }
-        if leadership != nil || newLeader != nil { yieldCount = 0 }
+        if leadership != nil || newLeader != nil { skippedCampaigns = 0 }
         leadership = nil
         campaign = nil
         role = .follower
@@ -363,17 +363,17 @@ extension RaftCore {
             return restartElectionTimer(now)
         }
         let delay = options.electionDelayAfterDisconnect
-        electionDeadline = now + draw(delay.lowerBound, delay.upperBound)
+        electionDeadline = now + randomInterval(delay.lowerBound, delay.upperBound)
     }
 
     /// Picks a new election timeout. It is random, so that split votes are rare (dissertation §3.4).
     mutating func restartElectionTimer(_ now: MonotonicTime) {
         electionDeadline =
             now
-            + draw(options.electionTimeoutMinimum, options.electionTimeoutMaximum)
+            + randomInterval(options.electionTimeoutMinimum, options.electionTimeoutMaximum)
     }
 
-    mutating func draw(_ shortest: Interval, _ longest: Interval) -> Interval {
+    mutating func randomInterval(_ shortest: Interval, _ longest: Interval) -> Interval {
         let width = longest.nanoseconds - shortest.nanoseconds
         return Interval(nanoseconds: shortest.nanoseconds + random.next(below: width + 1))
     }

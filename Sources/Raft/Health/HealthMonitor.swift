@@ -16,7 +16,7 @@ struct HealthMonitor: Sendable {
     /// The current cause of this member's degradation, and when its symptoms began.
     private(set) var symptom: (cause: DegradedMember.Cause, since: MonotonicTime)?
     /// True if this member should leave leadership to others: it is degraded, and they form a healthy majority.
-    private(set) var yields: Bool = false
+    private(set) var yieldsLeadership: Bool = false
     /// A leader behind a congested link, whose messages this follower drops. Its queued heartbeats would prevent an
     /// election long after it has resigned.
     private(set) var ignored: (leader: MemberID, term: Term)?
@@ -149,10 +149,10 @@ struct HealthMonitor: Sendable {
         } else {
             symptom = nil
         }
-        yields = cause != nil && map.hasHealthyMajority(without: core.id) { $0.isWorking }
+        yieldsLeadership = cause != nil && map.hasHealthyMajority(without: core.id) { $0.isWorking }
         let isCutOff: Bool = core.role == .leader && map.isCutOff(core.id)
-        if retest.isPending(isCutOff: isCutOff, hasSuccessor: yields, clock), cause == .network {
-            yields = false
+        if retest.isPending(isCutOff: isCutOff, hasSuccessor: yieldsLeadership, clock), cause == .network {
+            yieldsLeadership = false
         }
         judgeLeader(core, map)
         summarize(map)

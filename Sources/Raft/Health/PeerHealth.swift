@@ -120,6 +120,6 @@ struct PeerHealth: Sendable {
         if undelivered == nil, sent > progress.received { undelivered = (sent, clock.running) }
         guard let undelivered else { return false }
         return clock.running - undelivered.since >= clock.quick
-            && core.isHeard(progress, at: clock.now)
+            && core.isRecentlyActive(progress, at: clock.now)
     }
 }

@@ -57,7 +57,7 @@ package struct Mending: Sendable {
         // Follow only a newer leader, or any leader if the member is asking a peer that does not lead. Ignore an
         // implausibly high term: adopting it would make this member ignore the real leader's heartbeats.
         guard heartbeat.term > term || neededFromPeer != nil,
-            heartbeat.term.rawValue <= ownTerm.rawValue + RaftCore.termLead
+            heartbeat.term.rawValue <= ownTerm.rawValue + RaftCore.maximumTermGap
         else { return }
         // Switch to the new leader. A snapshot transfer in progress continues if that leader sends the same snapshot.
         (leader, term, nextRequest, neededFromPeer) = (sender, heartbeat.term, now, nil)

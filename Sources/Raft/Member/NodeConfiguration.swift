@@ -144,8 +144,8 @@ public struct NodeConfiguration: Sendable {
         if Set(initialMembers.map(\.address)).count != initialMembers.count {
             return "two initial members have the same address"
         }
-        if initialMembers.count > Configuration.mostVoters {
-            return "more than \(Configuration.mostVoters) initial members"
+        if initialMembers.count > Configuration.maximumVoters {
+            return "more than \(Configuration.maximumVoters) initial members"
         }
         if let peer = initialMembers.first(where: { $0.address.utf8.count > 255 }) {
             return

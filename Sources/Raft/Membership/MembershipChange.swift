@@ -26,7 +26,7 @@ public enum MembershipChange: Sendable, Hashable {
 
 extension Configuration {
     /// The most members a group may have.
-    package static let mostMembers = 64
+    package static let maximumMembers = 64
 
     /// Returns the first configuration of a membership change.
     ///
@@ -178,8 +178,8 @@ private struct MembershipDraft {
         let joining = takesVotes ? joining : joining + newcomers
         guard !voters.isEmpty else { throw .noVoterLeft }
         // Until a pending change is complete, the current voters count toward the limit too.
-        guard max(voters.count, current.voters.count) + joining.count <= Configuration.mostVoters,
-            staying.count <= Configuration.mostMembers
+        guard max(voters.count, current.voters.count) + joining.count <= Configuration.maximumVoters,
+            staying.count <= Configuration.maximumMembers
         else { throw .tooMany }
         let isLasting = Set(voters) == Set(current.voters)
         return Configuration(

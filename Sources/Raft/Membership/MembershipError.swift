@@ -48,8 +48,8 @@ extension MembershipError: CustomStringConvertible {
                 "member \(member) is running at \(address); stop it first, or choose another address"
         case .noVoterLeft: return "the change would leave no voter; add another member first"
         case .tooMany:
-            return "a cluster can have at most \(Configuration.mostVoters) voters and "
-                + "\(Configuration.mostMembers) members; remove one first, or add a learner"
+            return "a cluster can have at most \(Configuration.maximumVoters) voters and "
+                + "\(Configuration.maximumMembers) members; remove one first, or add a learner"
         case .outdated(let index):
             return
                 "the membership changed meanwhile (at index \(index)); list the members and try again"

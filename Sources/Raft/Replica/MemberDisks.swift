@@ -79,7 +79,7 @@ struct MemberDisks: Sendable {
         guard let leadership = core.leadership else { return core.leader.map(space) ?? .sufficient }
         var required: [MemberID] = [core.id]
         if refusesGrowth(core, at: now) {
-            for progress in leadership.progress where core.isHeard(progress, at: now) {
+            for progress in leadership.progress where core.isRecentlyActive(progress, at: now) {
                 guard let since = shortMembers[progress.member]?.since else { continue }
                 if now - since < Self.snapshotWait { required.append(progress.member) }
             }
@@ -95,7 +95,7 @@ struct MemberDisks: Sendable {
         let voters: [MemberID] = core.configuration.voters.filter { hasSpace($0, core, at: now) }
         guard core.configuration.quorumSatisfies({ voters.contains($0) }) else { return nil }
         return core.leadership?.progress
-            .filter { voters.contains($0.member) && core.maySucceed($0, at: now) }
+            .filter { voters.contains($0.member) && core.isEligibleSuccessor($0, at: now) }
             .max { $0.match < $1.match }?.member
     }
 

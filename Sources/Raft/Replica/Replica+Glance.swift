@@ -13,7 +13,7 @@ extension Replica {
         /// The deadline of the leadership transfer; nil unless this member is the leader and is transferring
         /// leadership.
         package let handOverEnd: MonotonicTime?
-        package var isHandingOver: Bool { handOverEnd != nil }
+        package var isTransferringLeadership: Bool { handOverEnd != nil }
         package let log: TermIndex
         package let window: LogWindow
         /// The index of the entry that holds the member's newest configuration.

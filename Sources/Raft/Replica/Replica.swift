@@ -91,7 +91,7 @@ package struct Replica: Sendable {
             log: recovered.terms, commit: max(recovered.commit, origin.last.index),
             window: recovered.tail.map { $0.bytes.count },
             random: random, now: now.monotonic)
-        core.keepEarlierPromise(lasting: recovered.promise, at: now.monotonic)
+        core.restoreLeasePromise(lasting: recovered.promise, at: now.monotonic)
         if options.clockStartTimeout > .seconds(0), core.log.lastIndex > .zero {
             timekeeper.limitStart(to: recovered.time, at: now.monotonic)
             core.campaignsFrom = now.monotonic + options.clockStartTimeout
@@ -302,7 +302,7 @@ package struct Replica: Sendable {
     @inline(__always)
     private mutating func runContainment(at now: Moment) {
         let time: MonotonicTime = now.monotonic
-        if containment.needsHorizon(leadsDeparted: core.role == .leader && core.departedCount != 0)
+        if containment.needsHorizon(leadsDeparted: core.role == .leader && core.removedFollowerCount != 0)
         {
             containment.trackHorizon(core, &reads.pending, options, at: time, into: &output)
             performActions(at: now)

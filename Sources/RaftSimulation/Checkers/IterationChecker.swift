@@ -78,7 +78,7 @@ final class IterationChecker: GroupPart {
     /// Checks that a leader with a stalled disk transfers leadership if the other members keep committing entries.
     func checkDiskStall(of member: SimulatedMember, _ glance: Replica.Glance) {
         let isCommitting = glance.commitIndex > max(member.silentCommit, glance.durableIndex)
-        guard glance.role == .leader, member.isDiskSilent, !glance.isHandingOver else {
+        guard glance.role == .leader, member.isDiskSilent, !glance.isTransferringLeadership else {
             member.silentCommits = 0
             return
         }

@@ -17,7 +17,7 @@ struct MembershipChecker {
 
     init(initialMembers: [Peer], docket: Docket) {
         self.docket = docket
-        steps = [.init(index: .zero, configuration: Configuration(founders: initialMembers))]
+        steps = [.init(index: .zero, configuration: Configuration(initialMembers: initialMembers))]
     }
 
     /// The last committed configuration.

@@ -319,7 +319,7 @@ extension SimulatedCluster where Machine: ~Copyable {
 
     /// True while a requested leadership transfer is in progress, which ends the term without any fault.
     private var isLeaderTransferring: Bool {
-        group.leader?.replica?.glance().isHandingOver ?? false
+        group.leader?.replica?.glance().isTransferringLeadership ?? false
     }
 
     private var isTermNewest: Bool {

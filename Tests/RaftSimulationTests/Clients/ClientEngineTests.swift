@@ -65,7 +65,7 @@ import Testing
         _ = pair.propose([1])
         pair.answer(applied)
         let added = Peer(id: try #require(MemberID(4)), address: "added")
-        pair.status.configuration = Configuration(founders: [added])
+        pair.status.configuration = Configuration(initialMembers: [added])
         (pair.status.term, pair.status.leader) = (Term(2), added.id)
         for _ in 0..<3 {
             _ = pair.propose([1])

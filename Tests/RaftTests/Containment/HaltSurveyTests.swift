@@ -25,8 +25,8 @@ import Testing
     ) -> HaltSurvey.Verdict {
         let peers = ids.map { Peer(id: $0, address: "\($0)") }
         var members = ConfigurationHistory(
-            .init(index: .zero, configuration: Configuration(founders: peers)))
-        members.append(Configuration(founders: peers.dropLast()), at: LogIndex(removedAt))
+            .init(index: .zero, configuration: Configuration(initialMembers: peers)))
+        members.append(Configuration(initialMembers: peers.dropLast()), at: LogIndex(removedAt))
         var survey = HaltSurvey(term: Term(2), timeout: .seconds(1))
         survey.take(report { $0.evidence?.wantsSkip = asked }, from: ids[1], at: now)
         for report in reports { survey.take(report, from: ids[2], at: now) }
@@ -66,7 +66,7 @@ import Testing
     @Test func `a voter of an older release takes over instead of being waited for`() {
         let peers = ids.map { Peer(id: $0, address: "\($0)") }
         let members = ConfigurationHistory(
-            .init(index: .zero, configuration: Configuration(founders: peers)))
+            .init(index: .zero, configuration: Configuration(initialMembers: peers)))
         var survey = HaltSurvey(term: Term(2), timeout: .seconds(1))
         survey.heard(ids[2], takesReports: false, at: now)
         let verdict = survey.verdict(

@@ -41,7 +41,7 @@ import Testing
         leader.hear(voter)
         #expect(leader.core.leaseEnd(at: leader.now) != nil)
         leader.step(.transferLeadership(to: voter))
-        #expect(leader.core.isHandingOver)
+        #expect(leader.core.isTransferringLeadership)
         for _ in 0..<10 {
             leader.pass(options.heartbeatInterval)
             leader.hear(voter)

@@ -28,7 +28,7 @@ import Testing
         mutating func pass(last: LogIndex) {
             now = now + SlowConnections.interval
             progress.heartbeatIntervalPassed()
-            progress.heardReceived(received, interval: SlowConnections.interval, at: now)
+            progress.recordReceived(received, interval: SlowConnections.interval, at: now)
             while progress.canSend(CoreOptions()), progress.next <= last {
                 sent += 1
                 queue.append(progress.next)
@@ -76,7 +76,7 @@ import Testing
         while progress.next == LogIndex(2), passed < 100 {
             passed += 1
             progress.heartbeatIntervalPassed()
-            progress.heardReceived(
+            progress.recordReceived(
                 .zero, interval: Self.interval, at: .zero + Self.interval * passed)
         }
         #expect(intervals.contains(passed))

@@ -56,7 +56,7 @@ struct StoredCounter {
 
     mutating func changeMembers(to count: Int) {
         var body = ByteWriter()
-        Configuration(founders: Array(Self.peers.prefix(count))).write(to: &body)
+        Configuration(initialMembers: Array(Self.peers.prefix(count))).write(to: &body)
         append(.configuration, term: 1, body.bytes)
         write(from: entries.count - 1, truncates: false)
     }

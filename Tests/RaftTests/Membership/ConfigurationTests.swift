@@ -5,7 +5,7 @@ import Testing
 
 /// Who decides, and how members change; as values.
 @Suite struct ConfigurationTests {
-    private let founders = Configuration(founders: (1...3).map { peer($0) })
+    private let founders = Configuration(initialMembers: (1...3).map { peer($0) })
 
     private static func peer(_ number: UInt64) -> Peer {
         Peer(id: id(number), address: "host-\(number):7379")
@@ -49,7 +49,7 @@ import Testing
 
     @Test(arguments: 1...5)
     func `a majority has reached the middle value, whichever voter has which`(count: Int) {
-        let configuration = Configuration(founders: (1...UInt64(count)).map { Self.peer($0) })
+        let configuration = Configuration(initialMembers: (1...UInt64(count)).map { Self.peer($0) })
         for digits in 0..<1 << (2 * count) {
             let values = (0..<count).map { digits >> (2 * $0) & 3 }
             let reached = configuration.reachedByQuorum { values[Int($0.rawValue) - 1] }
@@ -64,7 +64,7 @@ import Testing
     }
 
     @Test func `the limit on voters counts those whose demotion is pending`() throws {
-        let nine = Configuration(founders: (1...9).map { Self.peer($0) })
+        let nine = Configuration(initialMembers: (1...9).map { Self.peer($0) })
         let pending = try changed(nine, .demote(id(9)))
         #expect(throws: MembershipError.tooMany) { try changed(pending, .add(address: "new:1")) }
     }

@@ -83,10 +83,10 @@ import Testing
         try leader.replica.changeMembers([.remove(ids[0])], after: nil, for: 1, at: leader.now)
         var attempts = 0
         for _ in 0..<100 {
-            let wasHandingOver = leader.replica.core.isHandingOver
+            let wasHandingOver = leader.replica.core.isTransferringLeadership
             leader.pass(.milliseconds(50))
             try hearOthers()
-            if !wasHandingOver, leader.replica.core.isHandingOver { attempts += 1 }
+            if !wasHandingOver, leader.replica.core.isTransferringLeadership { attempts += 1 }
         }
         #expect(attempts > 1)
     }

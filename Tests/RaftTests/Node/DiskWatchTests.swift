@@ -36,7 +36,7 @@ import Testing
 
 /// A leader whose disk does not answer, while its followers answer to every entry or to all at once.
 @Suite struct `A leader with a silent disk` {
-    private func isHandingOver(after commits: Int) throws -> Bool {
+    private func isTransferringLeadership(after commits: Int) throws -> Bool {
         var leader = try HearingReplica.started(isLeader: true)
         leader.isDiskStuck = true
         leader.replica.disks.isStalled = true
@@ -53,12 +53,12 @@ import Testing
             }
             #expect(leader.replica.core.commitIndex == end)
         }
-        return leader.replica.core.isHandingOver
+        return leader.replica.core.isTransferringLeadership
     }
 
     @Test func `it hands over if the disks of others go on, not if they are as slow`() throws {
-        #expect(try isHandingOver(after: 8))
-        #expect(try !isHandingOver(after: 2))
+        #expect(try isTransferringLeadership(after: 8))
+        #expect(try !isTransferringLeadership(after: 2))
     }
 }
 

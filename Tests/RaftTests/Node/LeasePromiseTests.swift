@@ -45,7 +45,7 @@ import Testing
         var options = ReplicaOptions()
         options.core.usesLeases = true
         var member = try HearingReplica.started(isLeader: false, options)
-        member.replica.core.keepEarlierPromise(lasting: .seconds(8), at: member.now.monotonic)
+        member.replica.core.restoreLeasePromise(lasting: .seconds(8), at: member.now.monotonic)
         member.replica.core.isPromiseRecorded = isRecorded
         try member.hear(.message(.heartbeat(Heartbeat(term: Term(1), commit: .zero, round: 1))))
         var promises: [Interval] = []

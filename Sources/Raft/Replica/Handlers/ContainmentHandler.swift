@@ -190,7 +190,7 @@ struct ContainmentHandler: Sendable {
         _ core: RaftCore, _ reads: inout PendingReads, _ options: ReplicaOptions,
         at now: MonotonicTime, into output: inout ReplicaOutput
     ) {
-        guard core.departedCount == 0 else {
+        guard core.removedFollowerCount == 0 else {
             if horizon?.invalidate() == true { output.containment.append(.horizon(nil)) }
             return
         }

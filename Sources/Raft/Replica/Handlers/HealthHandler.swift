@@ -14,9 +14,9 @@ enum HealthHandler {
             output.send(
                 message.map(WireMessage.health) ?? .bootstrap(.established(cluster)), to: peer)
         }
-        core.yields = health.yields
+        core.defersCampaigns = health.yieldsLeadership
         core.degradedMembers = health.summary.degradedMembers.map(\.member)
-        guard core.role == .leader, health.yields, let (cause, since) = health.symptom else {
+        guard core.role == .leader, health.yieldsLeadership, let (cause, since) = health.symptom else {
             return
         }
         // Do not step down for a slow disk here, because the leader can still commit with the followers' disks.

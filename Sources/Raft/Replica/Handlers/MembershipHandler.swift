@@ -16,7 +16,7 @@ struct MembershipHandler: Sendable {
     /// False if no membership change is requested or in progress, and the transport's list of peers is current.
     @inline(__always)
     func hasWork(_ core: RaftCore) -> Bool {
-        !calls.isEmpty || peers.needsUpdate(departedCount: core.departedCount)
+        !calls.isEmpty || peers.needsUpdate(removedFollowerCount: core.removedFollowerCount)
             || core.role == .leader
                 && (coordinator.hasRequests || Self.isChanging(core) || awaitsMove
                     || core.configurations.newest.index > core.commitIndex)
@@ -66,13 +66,13 @@ struct MembershipHandler: Sendable {
 
     /// The members that the transport must reach; nil if they have not changed.
     mutating func takePeers(_ core: RaftCore) -> [Peer]? {
-        guard peers.needsUpdate(departedCount: core.departedCount) else { return nil }
+        guard peers.needsUpdate(removedFollowerCount: core.removedFollowerCount) else { return nil }
         let former: String? = peers.address(of: core.id)
         defer {
             let current: String? = peers.address(of: core.id)
             if former != nil, current != former { newAddress = current }
         }
-        return peers.update(to: core.configurations.newest, departedCount: core.departedCount) {
+        return peers.update(to: core.configurations.newest, removedFollowerCount: core.removedFollowerCount) {
             core.leadership?.position(of: $0) != nil
         }
     }

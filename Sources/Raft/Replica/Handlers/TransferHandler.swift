@@ -100,7 +100,7 @@ struct TransferHandler: Sendable {
             return .success(leader)
         }
         let hasGivenUp: Bool =
-            core.role == .leader && call.term == core.term && !core.isHandingOver
+            core.role == .leader && call.term == core.term && !core.isTransferringLeadership
         guard hasGivenUp || now >= call.deadline else { return nil }
         return .failure(.notTakenOver(by: call.successor, leader: core.leader))
     }

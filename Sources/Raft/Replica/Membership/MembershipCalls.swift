@@ -131,7 +131,7 @@ struct MembershipCalls: Sendable {
             }
             // The entry's index is committed, but another leader may have overwritten the entry that began the change.
             let step = core.configurations.step(at: entry.index)
-            guard step.index == entry.index, core.has(entry) else {
+            guard step.index == entry.index, core.logContains(entry) else {
                 return .failure(inDoubt(.changeOverwritten))
             }
             return .success(

@@ -138,7 +138,7 @@ extension RaftCore {
 
     fileprivate func isCaughtUp(_ member: MemberID, at now: MonotonicTime) -> Bool {
         guard member != id else { return true }
-        guard let progress = progress(of: member), isHeard(progress, at: now),
+        guard let progress = progress(of: member), isRecentlyActive(progress, at: now),
             progress.mode == .replicate, progress.match.next >= sizes.first
         else { return false }
         return sizes.byteCount(after: progress.match) <= options.inflightBytes / 4
@@ -146,7 +146,7 @@ extension RaftCore {
 
     fileprivate func isReachable(_ member: MemberID, at now: MonotonicTime) -> Bool {
         guard member != id else { return true }
-        return progress(of: member).map { isHeard($0, at: now) } ?? false
+        return progress(of: member).map { isRecentlyActive($0, at: now) } ?? false
     }
 
     private func progress(of member: MemberID) -> Progress? {

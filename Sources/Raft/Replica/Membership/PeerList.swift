@@ -4,7 +4,7 @@
 struct PeerList: Sendable {
     private var peers: [Peer] = []
     /// The configuration and the number of removed members that ``peers`` was computed from; nil before the first update.
-    private var source: (step: ConfigurationHistory.Step, departedCount: Int)?
+    private var source: (step: ConfigurationHistory.Step, removedFollowerCount: Int)?
     private var mayBeStale: Bool = true
 
     func address(of member: MemberID) -> String? { peers.first { $0.id == member }?.address }
@@ -13,29 +13,29 @@ struct PeerList: Sendable {
     mutating func invalidate() { mayBeStale = true }
 
     /// A cheap test of whether the list of peers may have changed.
-    /// If it is false, ``update(to:departedCount:isFollower:)`` would return nil.
+    /// If it is false, ``update(to:removedFollowerCount:isFollower:)`` would return nil.
     @inline(__always)
-    func needsUpdate(departedCount: Int) -> Bool {
-        mayBeStale || source?.departedCount != departedCount
+    func needsUpdate(removedFollowerCount: Int) -> Bool {
+        mayBeStale || source?.removedFollowerCount != removedFollowerCount
     }
 
     /// Returns the peers if they may have changed since the last call.
     /// - Parameters:
     ///   - step: The newest configuration.
-    ///   - departedCount: How many removed members the leader still replicates to.
+    ///   - removedFollowerCount: How many removed members the leader still replicates to.
     ///   - isFollower: Whether this member leads and replicates to the given one.
     mutating func update(
-        to step: ConfigurationHistory.Step, departedCount: Int, isFollower: (MemberID) -> Bool
+        to step: ConfigurationHistory.Step, removedFollowerCount: Int, isFollower: (MemberID) -> Bool
     ) -> [Peer]? {
         mayBeStale = false
-        if let source, source.departedCount == departedCount, source.step == step { return nil }
-        source = (step, departedCount)
+        if let source, source.removedFollowerCount == removedFollowerCount, source.step == step { return nil }
+        source = (step, removedFollowerCount)
         let departed = peers.filter { !step.configuration.contains($0.id) && isFollower($0.id) }
         peers = step.configuration.members + departed
         return peers
     }
 
-    /// Makes the next ``update(to:departedCount:isFollower:)`` return the peers even if they are the same. Call it when
+    /// Makes the next ``update(to:removedFollowerCount:isFollower:)`` return the peers even if they are the same. Call it when
     /// ``Member/addressVersion``, which tells how current their addresses are, has changed.
     mutating func repeatUpdate() { (source, mayBeStale) = (nil, true) }
 }

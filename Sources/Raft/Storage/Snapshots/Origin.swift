@@ -31,7 +31,7 @@ package struct Origin: Hashable, Sendable {
         versions: Versions = Versions()
     ) {
         self.init(
-            last: last, time: time, configuration: Configuration(founders: members),
+            last: last, time: time, configuration: Configuration(initialMembers: members),
             configuredAt: .zero, versions: versions)
     }
 
