@@ -47,20 +47,20 @@ struct DiskRoom: Sendable {
 
     /// Records that a write has failed for lack of disk space, and schedules its retry.
     /// - Parameters:
-    ///   - isMakingRoom: Whether this member is freeing space. If so, the retry waits for a call of ``madeRoom(at:)``,
+    ///   - isReclaiming: Whether this member is freeing space. If so, the retry waits for a call of ``spaceReclaimed(at:)``,
     ///     unless `mayPass` is true.
     ///   - mayPass: Whether the shortage may end by itself, because other nodes on the disk are about to free space.
     ///     The retry then follows after the fixed delay.
     mutating func lacks(
-        _ need: Need, isMakingRoom: Bool, mayPass: Bool = false, at now: MonotonicTime
+        _ need: Need, isReclaiming: Bool, mayPass: Bool = false, at now: MonotonicTime
     ) {
         let isCertain =
-            !isMakingRoom && !mayPass || lacks.contains { $0.need == need && $0.isCertain }
+            !isReclaiming && !mayPass || lacks.contains { $0.need == need && $0.isCertain }
         found(need)
         lacks.append(
             Lack(
                 need: need,
-                attempt: isMakingRoom && !mayPass ? .awaitsRoom : .due(now + Self.pause),
+                attempt: isReclaiming && !mayPass ? .awaitsRoom : .due(now + Self.pause),
                 isCertain: isCertain))
     }
 
@@ -68,7 +68,7 @@ struct DiskRoom: Sendable {
     mutating func found(_ need: Need) { lacks.removeAll { $0.need == need } }
 
     /// Records that files have been deleted to free space, so the writes that waited for that can be retried.
-    mutating func madeRoom(at now: MonotonicTime) {
+    mutating func spaceReclaimed(at now: MonotonicTime) {
         for place in lacks.indices where lacks[place].attempt == .awaitsRoom {
             lacks[place].attempt = .due(now)
         }

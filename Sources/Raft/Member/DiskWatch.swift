@@ -37,7 +37,7 @@ struct DiskWatch: Sendable {
     }
 
     /// Returns the length of the current disk stall once it is long enough to report. Each stall is returned only once.
-    mutating func takeSilence(at now: MonotonicTime) -> Interval? {
+    mutating func takeStall(at now: MonotonicTime) -> Interval? {
         guard !isTold, let silence = silence(at: now), silence >= Self.patience else { return nil }
         isTold = true
         return silence

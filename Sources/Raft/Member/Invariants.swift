@@ -46,9 +46,9 @@ extension Member {
     /// The first invariant of the member, its replica or its core that does not hold; nil if all do.
     package mutating func invariantViolation() -> String? {
         switch phase {
-        case .loading, .founding:
+        case .loading, .bootstrapping:
             return replica == nil && !isReady ? nil : "a replica before the log was read"
-        case .mending, .ended: return replica == nil ? nil : "a replica without a state"
+        case .repairing, .ended: return replica == nil ? nil : "a replica without a state"
         case .recovering, .closing: return nil
         case .serving, .draining:
             if !isTransportStarted { return "serving without a transport" }
@@ -59,7 +59,7 @@ extension Member {
             if replica?.disks.isFull != room.isFull {
                 return "the replica and the member disagree on a full disk"
             }
-            return replica?.glanceAtInvariants()
+            return replica?.firstInvariantViolation()
         }
     }
 }
@@ -69,14 +69,14 @@ extension Member.Phase {
     /// again, and it closes only once.
     func mayFollow(_ earlier: Member.Phase) -> Bool {
         switch (earlier, self) {
-        case (.loading, .founding), (.loading, .recovering), (.loading, .closing),
-            (.founding, .founding), (.founding, .recovering), (.founding, .closing),
-            (.recovering, .mending), (.recovering, .serving), (.recovering, .closing),
-            (.mending, .mending), (.mending, .recovering), (.mending, .closing),
+        case (.loading, .bootstrapping), (.loading, .recovering), (.loading, .closing),
+            (.bootstrapping, .bootstrapping), (.bootstrapping, .recovering), (.bootstrapping, .closing),
+            (.recovering, .repairing), (.recovering, .serving), (.recovering, .closing),
+            (.repairing, .repairing), (.repairing, .recovering), (.repairing, .closing),
             (.serving, .recovering), (.serving, .draining), (.serving, .closing),
             (.draining, .draining), (.draining, .closing), (.closing, .ended):
             true
-        case (.loading, _), (.founding, _), (.recovering, _), (.mending, _), (.serving, _),
+        case (.loading, _), (.bootstrapping, _), (.recovering, _), (.repairing, _), (.serving, _),
             (.draining, _), (.closing, _), (.ended, _):
             false
         }

@@ -5,18 +5,18 @@ extension Member {
     /// Starts a graceful shutdown. A serving member transfers leadership, and lets pending requests finish first.
     package mutating func stop(at now: Moment) {
         switch phase {
-        case .loading, .founding, .recovering, .mending: close()
+        case .loading, .bootstrapping, .recovering, .repairing: close()
         case .serving:
             phase = .draining(until: now.monotonic + configuration.options.leaderWait)
-            replica?.handOver(at: now)
+            replica?.startLeadershipTransfer(at: now)
         case .draining, .closing, .ended: break
         }
     }
 
     /// Schedules the shutdown of a member that was removed. It keeps serving briefly, so that its clients can leave.
     mutating func leave(since index: LogIndex, at now: Moment) {
-        guard departure == nil else { return }
-        departure = now.monotonic + configuration.options.leaderWait
+        guard removalDeadline == nil else { return }
+        removalDeadline = now.monotonic + configuration.options.leaderWait
         actions.append(.tell(.removed(since: index)))
         failure = removal(since: index)
     }
@@ -32,7 +32,7 @@ extension Member {
     /// Stops the member because of a fatal error.
     package mutating func fail(_ error: RaftError) {
         switch phase {
-        case .loading, .founding, .recovering, .mending, .serving, .draining:
+        case .loading, .bootstrapping, .recovering, .repairing, .serving, .draining:
             failure = error
             close()
         case .closing:
@@ -46,7 +46,7 @@ extension Member {
     package mutating func couldNotStartTransport(_ error: RaftError) {
         isTransportStarted = false
         // Drop the queued actions, so that a start that has failed does not modify the data directory.
-        if !isEnding { actions.removeAll() }
+        if !isStopping { actions.removeAll() }
         fail(error)
     }
 

@@ -5,9 +5,9 @@ extension Member {
     mutating func bootstrap(
         _ event: (inout Bootstrap) -> [Bootstrap.Action]
     ) -> [Bootstrap.Action] {
-        guard case .founding(var bootstrap) = phase else { return [] }
+        guard case .bootstrapping(var bootstrap) = phase else { return [] }
         let actions = event(&bootstrap)
-        phase = .founding(bootstrap)
+        phase = .bootstrapping(bootstrap)
         return actions
     }
 
@@ -25,7 +25,7 @@ extension Member {
                 at: 0)
         case .bootstrap(let message):
             perform(bootstrap { $0.receive(message, from: frame.peer) }, at: now)
-            tellMissing()
+            reportMissingMembers()
         case .message, .promise, .entries, .forward, .forwardAdmitted, .versionQuestion,
             .versionAnswer, .snapshotPart, .snapshotReceipt, .snapshotRequest, .stateMark,
             .haltReport, .value, .health, .logRepair, .difference,
@@ -52,8 +52,8 @@ extension Member {
     }
 
     /// Reports the members that the bootstrap is waiting for, whenever that list changes.
-    mutating func tellMissing() {
-        guard case .founding(let bootstrap) = phase, bootstrap.missing != lastMissing else {
+    mutating func reportMissingMembers() {
+        guard case .bootstrapping(let bootstrap) = phase, bootstrap.missing != lastMissing else {
             return
         }
         lastMissing = bootstrap.missing

@@ -7,7 +7,7 @@ extension Member {
         switch done {
         case .loaded(let founding, let backup): loaded(founding, backup, at: now)
         case .knows(let members): knownMembers = members
-        case .checked(let result): if takesPart { take(result) }
+        case .checked(let result): if isParticipating { take(result) }
         case .recordedPromise(let hasSucceeded):
             promises.written(hasSucceeded: hasSucceeded, at: now.monotonic)
             updateLeases()
@@ -20,19 +20,19 @@ extension Member {
             }
             // Schedule the sync watermark, which records the log's end as durable, only once the disk is idle.
             // Otherwise the next write would have to wait for the watermark's write, which takes long on a slow disk.
-            if disk.silence(at: now.monotonic) == nil { unmarkedSince = now.monotonic }
-            if takesPart { replica?.logJobsDone(done, at: now) }
+            if disk.silence(at: now.monotonic) == nil { watermarkPendingSince = now.monotonic }
+            if isParticipating { replica?.logJobsDone(done, at: now) }
         case .needsSpare(let part, let isForBulk):
-            if takesPart { prepareSegment(part, isForBulk: isForBulk) }
-        case .needsRoom: lacksRoom(for: .log, at: now)
-        case .foundRoom: hasRoom(for: .log)
+            if isParticipating { prepareSegment(part, isForBulk: isForBulk) }
+        case .needsRoom: noteNoSpace(for: .log, at: now)
+        case .foundRoom: noteSpaceAvailable(for: .log)
         case .failed(let error): fail(error)
         }
     }
 
     /// Handles a completion from the reader thread.
     package mutating func take(_ done: LogReader.Done, at now: Moment) {
-        if case .cameToRest = done { return readerCameToRest() }
+        if case .cameToRest = done { return readerDrained() }
         if case .foundSnapshot(let index, let file) = done {
             return found(snapshot: index, without: file)
         }
@@ -40,22 +40,22 @@ extension Member {
         if case .postponed(let job) = done {
             return damage.postponed = (job, now.monotonic + .milliseconds(20))
         }
-        if case .mending = phase { return takeWhileMending(done, at: now) }
+        if case .repairing = phase { return takeWhileRepairing(done, at: now) }
         // The remaining kinds of completion concern the replica. Drop them while the member recovers or closes, because
         // it has no running replica then.
-        guard takesPart else { return }
+        guard isParticipating else { return }
         switch done {
         case .read(let read, let entries): replica?.logReadDone(read, entries, at: now)
         case .preparedPartOfSegment: actions.append(.write(.spare(.grown)))
         case .preparedSegment(let freeBytes):
-            hasRoom(for: .spare)
+            noteSpaceAvailable(for: .spare)
             warnIfScarce(freeBytes)
             if !room.isFull { replica?.disks.logBudget.usedBytes = 0 }
             replica?.snapshots.local.noteFreeSpace(freeBytes ?? 0)
             actions.append(.write(.spare(.ready)))
         case .failedToPrepareSegment(let error):
-            if error.reason == .noSpace { return lacksRoom(for: .spare, at: now) }
-            hasRoom(for: .spare)
+            if error.reason == .noSpace { return noteNoSpace(for: .spare, at: now) }
+            noteSpaceAvailable(for: .spare)
             actions.append(.tell(.diskTrouble("\(error)")))
             actions.append(.write(.spare(.failed)))
         case .removedSegments: retention.requestReview(at: now.monotonic)
@@ -79,7 +79,7 @@ extension Member {
             adopted(snapshot, error)
         case .snapshotAppended: replica?.snapshots.local.partWritten()
         case .snapshotFinished(let snapshot, let state):
-            if replica?.isCopy(snapshot) == true { return beginAnew() }
+            if replica?.isCopy(snapshot) == true { return recoverFromDisk() }
             if let state { actions.append(.rest(on: state)) }
             replica?.snapshotFinished(snapshot, at: now)
             shareReserve()
@@ -89,7 +89,7 @@ extension Member {
         case .snapshotFailed(let error):
             replica?.snapshots.local.abandon()
             replica?.standby.retryCopy(at: now.monotonic)
-            if error.reason == .noSpace { _ = makeRoom(at: now) }
+            if error.reason == .noSpace { _ = reclaimDiskSpace(at: now) }
             actions.append(.tell(.diskTrouble("cannot take a snapshot: \(error)")))
         case .stateNotEncoded(let failure):
             replica?.snapshots.local.abandon()
@@ -100,18 +100,18 @@ extension Member {
         case .snapshotReceived(let count): replica?.snapshotReceived(count, at: now)
         case .snapshotNotReceived(let error):
             replica?.snapshotNotReceived(at: now)
-            if error.reason == .noSpace { _ = makeRoom(at: now) }
+            if error.reason == .noSpace { _ = reclaimDiskSpace(at: now) }
             actions.append(.tell(.diskTrouble("cannot receive a snapshot: \(error)")))
         case .keptOnly(let snapshot, let error):
             if let error { actions.append(.tell(.diskTrouble("\(error)"))) }
             replica?.keptOnly(error == nil ? snapshot : nil, at: now)
-            room.madeRoom(at: now.monotonic)
+            room.spaceReclaimed(at: now.monotonic)
             retention.requestReview(at: now.monotonic)
             noteForReplacement(hasDeletedOlder: error == nil, at: now.monotonic)
         case .keptOlder(let snapshot):
             replica?.snapshots.local.keepPrevious(beside: snapshot, at: now.monotonic)
             noteForReplacement(hasDeletedOlder: false, at: now.monotonic)
-            room.madeRoom(at: now.monotonic)
+            room.spaceReclaimed(at: now.monotonic)
         case .digested(let mark): replica?.note(mark, at: now)
         case .failed(let error): take(damage: error)
         }
@@ -140,7 +140,7 @@ extension Member {
         if let backup {
             actions.append(.tell(.beginsWithBackup(through: backup.origin.last.index)))
         }
-        phase = .founding(
+        phase = .bootstrapping(
             Bootstrap(
                 member: configuration.member, group: configuration.options.group,
                 members: configuration.initialMembers, abilities: abilities, begun: founding,
@@ -148,7 +148,7 @@ extension Member {
                 interval: configuration.bootstrapInterval, random: random.split("bootstrap"),
                 now: now.monotonic,
                 delay: founding == nil && backup == nil ? configuration.bootstrapDelay : nil))
-        tellMissing()
+        reportMissingMembers()
     }
 
     func introduction(_ founding: Founding?) -> Introduction {
@@ -159,7 +159,7 @@ extension Member {
         assert(founding.isEstablished, "the bootstrap must end before the log is recovered")
         // Forget which peers have accepted this member's connections during the bootstrap. Peers accept a member that
         // has no cluster id yet, so those connections do not show that the peers belong to this cluster.
-        if case .founding = phase { foreignMembers = ForeignMembers() }
+        if case .bootstrapping = phase { foreignMembers = ForeignMembers() }
         phase = .recovering(founding)
         actions.append(.write(.recover(request(founding))))
     }
@@ -203,11 +203,11 @@ extension Member {
             if members.contains(where: { $0.id == configuration.member }) {
                 actions.append(.connect(to: members))
             }
-            phase = .mending(
+            phase = .repairing(
                 Mending(
                     founding, among: members, needing: needed, in: recovered.hardState.term,
                     at: now.monotonic))
-            mend {
+            updateRepair {
                 $0.repair = LogRepair(recovered)
                 $0.addressVersion = LogEnd(
                     term: recovered.lastTerm, index: recovered.configurations.newest.index)
@@ -226,9 +226,9 @@ extension Member {
         updateLeases()
         // The new replica requests the disk space that it needs again, and will not complete the previous replica's log
         // jobs. So forget the earlier shortages of space and the wait for the disk.
-        hasRoom(for: .spare)
-        hasRoom(for: .values)
-        hasRoom(for: .reserve)
+        noteSpaceAvailable(for: .spare)
+        noteSpaceAvailable(for: .values)
+        noteSpaceAvailable(for: .reserve)
         if let silence = disk.forget(at: now.monotonic) {
             actions.append(.tell(.diskAnswers(after: silence)))
         }
@@ -245,7 +245,7 @@ extension Member {
         damage.begin(logEnd: recovered.lastIndex)
         scrub.resume(at: now.monotonic)
         phase = .serving
-        judgeForeignMembers()
+        checkForeignMembers()
     }
 }
 
@@ -257,8 +257,8 @@ extension Member {
         case .received(let frame): receive(frame, at: now)
         case .connected(let peer, let channel):
             if !isReady { foreignMembers.accepted(by: peer) }
-            if takesPart { replica?.connected(peer, channel, at: now) }
-        case .disconnected(let peer): if takesPart { replica?.disconnected(peer, at: now) }
+            if isParticipating { replica?.connected(peer, channel, at: now) }
+        case .disconnected(let peer): if isParticipating { replica?.disconnected(peer, at: now) }
         case .refused(let peer, let refusal): take(refusal, of: peer, at: now)
         }
     }
@@ -284,8 +284,8 @@ extension Member {
         do throws(DecodingFailure) {
             switch phase {
             case .serving, .draining: try replica?.receive(frame, at: now)
-            case .founding: try receiveBootstrap(frame, at: now)
-            case .mending: try receiveWhileMending(frame, at: now)
+            case .bootstrapping: try receiveBootstrap(frame, at: now)
+            case .repairing: try receiveWhileRepairing(frame, at: now)
             case .loading, .recovering, .closing, .ended: break
             }
         } catch {
@@ -300,15 +300,15 @@ extension Member {
         guard !isReady, let peer, case .foreignCluster(let other) = cause else { return }
         switch phase {
         case .recovering, .serving: foreignMembers.refused(peer, of: other)
-        case .loading, .founding, .mending, .draining, .closing, .ended: return
+        case .loading, .bootstrapping, .repairing, .draining, .closing, .ended: return
         }
-        judgeForeignMembers()
+        checkForeignMembers()
     }
 
     /// Stops the member if the handshakes show that it has the wrong data directory.
     ///
     /// The check needs the current voters, so it does nothing until the log has been recovered.
-    private mutating func judgeForeignMembers() {
+    private mutating func checkForeignMembers() {
         // Skip the check for a wrong data directory in a cluster that was restored from a backup. Its members may have
         // the same ids and addresses as those of the old cluster, so contact with that cluster proves nothing.
         guard !isReady, founding?.origin.last == .zero, let cluster = replica?.cluster,

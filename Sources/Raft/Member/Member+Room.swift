@@ -5,34 +5,34 @@
 // and the next snapshot. Whatever has failed for lack of space is retried every second.
 extension Member {
     /// Records that a write has failed for lack of space, and tries to free some.
-    mutating func lacksRoom(for need: DiskRoom.Need, at now: Moment) {
+    mutating func noteNoSpace(for need: DiskRoom.Need, at now: Moment) {
         replica?.snapshots.local.noteFreeSpace(0)
-        note(lackOf: need, isMakingRoom: makeRoom(at: now), at: now)
+        note(lackOf: need, isReclaiming: reclaimDiskSpace(at: now), at: now)
     }
 
     /// Frees disk space by deleting the retained log and other files that the member can do without.
-    /// - Returns: Whether space may become free soon. See ``Replica/makeRoom(at:)``.
-    mutating func makeRoom(at now: Moment) -> Bool {
+    /// - Returns: Whether space may become free soon. See ``Replica/reclaimDiskSpace(at:)``.
+    mutating func reclaimDiskSpace(at now: Moment) -> Bool {
         retention.requestReview(freeingSpace: true, at: now.monotonic)
-        return takesPart && replica?.makeRoom(at: now) ?? false
+        return isParticipating && replica?.reclaimDiskSpace(at: now) ?? false
     }
 
-    private mutating func note(lackOf need: DiskRoom.Need, isMakingRoom: Bool, at now: Moment) {
+    private mutating func note(lackOf need: DiskRoom.Need, isReclaiming: Bool, at now: Moment) {
         // Do not declare the disk full at the first failure if any node on it retains old log segments. The nodes
         // delete those before the write is retried, which may end the shortage.
         let mayPass: Bool = !room.isLacking(need) && configuration.logRetentionBudget.usedBytes > 0
-        changeRoom {
-            $0.lacks(need, isMakingRoom: isMakingRoom, mayPass: mayPass, at: now.monotonic)
+        updateDiskSpace {
+            $0.lacks(need, isReclaiming: isReclaiming, mayPass: mayPass, at: now.monotonic)
         }
     }
 
     /// Records that one kind of write no longer lacks disk space.
-    mutating func hasRoom(for need: DiskRoom.Need) { changeRoom { $0.found(need) } }
+    mutating func noteSpaceAvailable(for need: DiskRoom.Need) { updateDiskSpace { $0.found(need) } }
 
     /// Handles the result of a write of value files. A full disk is retried, and any other error stops the member.
     mutating func valuesWritten(_ error: FileError?, at now: Moment) {
-        guard let error else { return hasRoom(for: .values) }
-        guard error.reason != .noSpace else { return lacksRoom(for: .values, at: now) }
+        guard let error else { return noteSpaceAvailable(for: .values) }
+        guard error.reason != .noSpace else { return noteNoSpace(for: .values, at: now) }
         fail(
             RaftError(
                 .inputOutput,
@@ -42,16 +42,16 @@ extension Member {
     /// Records whether the disk lacks the space that snapshots and compaction need (``ValueSpace/Reserve``), and if so
     /// tries to free some.
     mutating func noteReserve(isLacking: Bool, at now: Moment) {
-        guard isLacking else { return hasRoom(for: .reserve) }
+        guard isLacking else { return noteSpaceAvailable(for: .reserve) }
         if !room.isLacking(.reserve) { lacksReserve(at: now) }
     }
 
     private mutating func lacksReserve(at now: Moment) {
-        _ = makeRoom(at: now)
-        note(lackOf: .reserve, isMakingRoom: false, at: now)
+        _ = reclaimDiskSpace(at: now)
+        note(lackOf: .reserve, isReclaiming: false, at: now)
     }
 
-    private mutating func changeRoom(_ change: (inout DiskRoom) -> Void) {
+    private mutating func updateDiskSpace(_ change: (inout DiskRoom) -> Void) {
         let wasFull = room.isFull
         change(&room)
         guard room.isFull != wasFull else { return }
@@ -89,7 +89,7 @@ extension Member {
     }
 
     /// Retries the writes that failed for lack of space and are due.
-    mutating func lookForRoom(at now: Moment) {
+    mutating func retryFailedWrites(at now: Moment) {
         let due = room.takeDue(at: now.monotonic)
         for need in due {
             switch need {
@@ -101,9 +101,9 @@ extension Member {
             case .log: actions.append(.write(.tryAgain))
             // Only a serving member needs a preallocated next log segment, because recovery discards it. Preallocate
             // the whole segment, because success with a part would not prove that there is enough space.
-            case .spare: if takesPart { prepareSegment(0..<logOptions.segmentBytes) }
+            case .spare: if isParticipating { prepareSegment(0..<logOptions.segmentBytes) }
             }
         }
-        if !due.isEmpty { replica?.leaveToOneWithRoom(at: now) }
+        if !due.isEmpty { replica?.transferToMemberWithSpace(at: now) }
     }
 }

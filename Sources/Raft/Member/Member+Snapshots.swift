@@ -4,8 +4,8 @@
 extension Member {
     /// Returns the work that is due now on this member's own snapshot, such as beginning it or writing its next part.
     package mutating func snapshotNeed() -> SnapshotNeed {
-        guard takesPart else { return .nothing }
-        return replica?.glanceAtSnapshot() ?? .nothing
+        guard isParticipating else { return .nothing }
+        return replica?.snapshotNeed() ?? .nothing
     }
 
     /// Installs a received snapshot by discarding the current state and recovering from disk, as after a restart.
@@ -16,7 +16,7 @@ extension Member {
     mutating func adopted(_ snapshot: Snapshot, _ error: RaftError?) {
         if let error { return actions.append(.tell(.diskTrouble("\(error)"))) }
         guard replica?.snapshotReceiving.lacks(snapshot) == true else { return }
-        beginAnew()
+        recoverFromDisk()
     }
 
     mutating func take(_ news: Replica.News, at now: Moment) {
@@ -32,7 +32,7 @@ extension Member {
             guard case .serving = phase else { return }
             replica?.output.report(.rebuilding(command))
             lastTrusted = command.index.previous
-            beginAnew()
+            recoverFromDisk()
         }
     }
 
@@ -44,12 +44,12 @@ extension Member {
         actions.append(.tell(.statesDiffer(divergence)))
         guard divergence.isOutvoted, !divergence.isPersistent else { return }
         lastTrusted = divergence.lastAgreed
-        beginAnew()
+        recoverFromDisk()
     }
 
     /// Handles a failure of the state machine to apply an entry, or to read its state from disk.
     package mutating func couldNotApply(_ error: RaftError) {
-        guard takesPart else { return }
+        guard isParticipating else { return }
         if case .draining = phase { return close() }
         // Treat an I/O error as damage. The error may be transient, and the recovery finds out by reading the files
         // again.
@@ -61,14 +61,14 @@ extension Member {
     mutating func take(damage error: RaftError) {
         guard error.code == .logDamaged, case .serving = phase else { return fail(error) }
         actions.append(.tell(.diskTrouble("\(error)")))
-        beginAnew()
+        recoverFromDisk()
     }
 
     /// Discards the replica and the state, and recovers from disk as after a restart.
     ///
     /// A member that is stopping closes in this iteration instead, because its state can no longer answer its
     /// clients.
-    mutating func beginAnew() {
+    mutating func recoverFromDisk() {
         if case .draining = phase { phase = .draining(until: .zero) }
         guard case .serving = phase, let founding else { return }
         damage.completedIndex = max(
@@ -80,7 +80,7 @@ extension Member {
     }
 
     /// Starts the recovery, now that the reader thread has finished its queued jobs.
-    mutating func readerCameToRest() {
+    mutating func readerDrained() {
         guard case .recovering(let founding) = phase else { return }
         actions.append(.discardState)
         actions.append(.write(.recover(request(founding))))

@@ -11,7 +11,7 @@ extension Member {
         let isLoading: Bool =
             switch phase {
             case .loading, .recovering: true
-            case .founding, .mending, .serving, .draining, .closing, .ended: false
+            case .bootstrapping, .repairing, .serving, .draining, .closing, .ended: false
             }
         return NodeStatus(
             member: id, cluster: replica?.cluster, role: core?.role ?? .follower,

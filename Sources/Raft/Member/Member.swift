@@ -21,11 +21,11 @@ package struct Member: Sendable {
         /// The member is bootstrapping a new group.
         ///
         /// The large payloads of the phases are indirect, because the phase is read very often.
-        indirect case founding(Bootstrap)
+        indirect case bootstrapping(Bootstrap)
         /// The member is reading its snapshot and log, after a start or after receiving a snapshot.
         indirect case recovering(Founding)
         /// The member cannot rebuild its state from its own disk, and waits for a snapshot or entries from its peers.
-        indirect case mending(Mending)
+        indirect case repairing(Mending)
         /// The member takes part in consensus and serves clients.
         case serving
         /// The member takes part in consensus but refuses new requests. Pending ones may finish until the deadline.
@@ -117,13 +117,13 @@ package struct Member: Sendable {
     /// The address that the transport has been told to advertise, if any.
     package var advertisedAddress: String?
     /// When the last log write completed; nil unless a sync watermark still has to record the log's end as durable.
-    var unmarkedSince: MonotonicTime?
+    var watermarkPendingSince: MonotonicTime?
     var disk = DiskWatch()
     var room = DiskRoom()
     let diskShare: LogRetentionBudget.Share
     var failure: RaftError?
     /// When the member stops because it was removed from the group.
-    var departure: MonotonicTime?
+    var removalDeadline: MonotonicTime?
     /// If set, the next recovery does not use snapshots after this index, because their state may be wrong.
     var lastTrusted: LogIndex?
     var rebuildLimit: RebuildLimit = RebuildLimit()
@@ -172,32 +172,32 @@ extension Member {
     /// Ends an event-loop iteration: processes its inputs as one batch, and runs the timers that are due.
     package mutating func endTurn(at now: Moment) {
         switch phase {
-        case .founding: perform(bootstrap { $0.deadlinePassed(at: now.monotonic) }, at: now)
-        case .mending: askForState(at: now)
+        case .bootstrapping: perform(bootstrap { $0.deadlinePassed(at: now.monotonic) }, at: now)
+        case .repairing: requestRepairIfDue(at: now)
         case .serving, .draining:
             replica?.endTurn(at: now)
             if let news = replica?.takeNews() { take(news, at: now) }
-            if let departure, now.monotonic >= departure { stop(at: now) }
-            if !room.lacksNothing { lookForRoom(at: now) }
-            if takesPart { maintainFiles(at: now) }
-            if let due = retention.deadline, now.monotonic >= due, takesPart { reviewRetention() }
-            if promises.takeWrite(at: now.monotonic), takesPart {
+            if let removalDeadline, now.monotonic >= removalDeadline { stop(at: now) }
+            if !room.lacksNothing { retryFailedWrites(at: now) }
+            if isParticipating { maintainFiles(at: now) }
+            if let due = retention.deadline, now.monotonic >= due, isParticipating { reviewRetention() }
+            if promises.takeWrite(at: now.monotonic), isParticipating {
                 actions.append(.write(.recordPromise(promises.length)))
             }
-            if let silence = disk.takeSilence(at: now.monotonic) {
+            if let silence = disk.takeStall(at: now.monotonic) {
                 actions.append(.tell(.diskSilent(silence)))
                 replica?.disks.isStalled = true
             }
-            if let since = unmarkedSince, now.monotonic >= since + configuration.markDelay {
-                unmarkedSince = nil
+            if let since = watermarkPendingSince, now.monotonic >= since + configuration.markDelay {
+                watermarkPendingSince = nil
                 actions.append(.write(.mark))
             }
             if case .draining(let until) = phase,
-                now.monotonic >= until || replica?.glanceAtQuiet() ?? true
+                now.monotonic >= until || replica?.isIdle() ?? true
             {
                 close()
             }
-        case .recovering: lookForRoom(at: now)
+        case .recovering: retryFailedWrites(at: now)
         case .loading, .closing, .ended: break
         }
         assert(invariantViolation() == nil, invariantViolation() ?? "")
@@ -206,15 +206,15 @@ extension Member {
     /// Returns the latest time for the next event-loop iteration; nil if the member only waits for input.
     package mutating func nextDeadline(at now: Moment) -> MonotonicTime? {
         switch phase {
-        case .founding(let bootstrap): return bootstrap.deadline
-        case .mending(let mending): return mending.deadline
+        case .bootstrapping(let bootstrap): return bootstrap.deadline
+        case .repairing(let mending): return mending.deadline
         case .serving, .draining:
             guard var deadline = replica?.nextDeadline(at: now) else { return nil }
-            if let since = unmarkedSince {
+            if let since = watermarkPendingSince {
                 deadline = min(deadline, since + configuration.markDelay)
             }
             if case .draining(let until) = phase { deadline = min(deadline, until) }
-            if case .serving = phase, let departure { deadline = min(deadline, departure) }
+            if case .serving = phase, let removalDeadline { deadline = min(deadline, removalDeadline) }
             if !room.lacksNothing, let next = room.nextAttempt { deadline = min(deadline, next) }
             if let next = fileDeadline { deadline = min(deadline, next) }
             if let next = retention.deadline { deadline = min(deadline, next) }
@@ -226,7 +226,7 @@ extension Member {
     }
 
     /// True while the member is not ready yet and is not stopping. Requests have to wait during that time.
-    package var hasYetToServe: Bool { !isReady && !isEnding }
+    package var isStarting: Bool { !isReady && !isStopping }
 
     /// Returns how long the disk has made no progress on pending log writes; nil if none are pending.
     package func diskSilence(at now: Moment) -> Interval? { disk.silence(at: now.monotonic) }
@@ -235,7 +235,7 @@ extension Member {
     package var isDiskFull: Bool { room.isFull }
 
     /// Whether the disk is full, or about to be.
-    var isShortOfRoom: Bool { room.isFull || room.isScarce }
+    var isLowOnSpace: Bool { room.isFull || room.isScarce }
 
     /// True if an action is waiting for the driver.
     package var hasActions: Bool { !actions.isEmpty }
@@ -247,20 +247,20 @@ extension Member {
 
     /// True if the replica may have output for the driver, or readiness has yet to be reported. If false, the driver
     /// can skip ``takeOutput(at:)``.
-    mutating func hasOutput() -> Bool { !isReady || replica?.glanceAtOutput() == true }
+    mutating func hasOutput() -> Bool { !isReady || replica?.hasOutput() == true }
 
     /// Takes the replica's pending output; nil if there is no replica.
     package mutating func takeOutput(at now: Moment) -> ReplicaOutput? {
         guard var output = replica?.takeOutput() else { return nil }
         // Drop the reader thread's jobs from the last output of a replica that has been closed. Their reads are no
         // longer needed, and preallocating the next log segment would interfere with a recovery of the log.
-        if !takesPart { output.readerJobs.removeAll() }
+        if !isParticipating { output.readerJobs.removeAll() }
         if let last = output.logJobs.last {
-            unmarkedSince = nil
+            watermarkPendingSince = nil
             disk.asked(last.sequence, at: now.monotonic)
         }
         // Readiness is reported here, so that the event follows the role change that caused it.
-        if !isReady, takesPart, replica?.catchesUp() == true {
+        if !isReady, isParticipating, replica?.catchesUp() == true {
             isReady = true
             actions.append(.tell(.ready))
             moveIfAlone(at: now)
@@ -273,13 +273,13 @@ extension Member {
 
     /// Returns the next committed entries to apply, in order, and the jobs that read further ones from disk.
     package mutating func takeCommitted() -> (entries: [LogEntry], reads: [LogReader.Job]) {
-        guard takesPart else { return ([], []) }
+        guard isParticipating else { return ([], []) }
         return replica?.takeNext(maximumBytes: configuration.applySliceBytes) ?? ([], [])
     }
 
     /// True if ``takeCommitted()`` has more entries for the state machine.
     package mutating func hasBacklog() -> Bool {
-        takesPart && replica?.glanceAtBacklog() ?? false
+        isParticipating && replica?.hasBacklog() ?? false
     }
 
     /// Records that an entry was applied. See ``Replica/applied(_:own:deadline:at:)``.
@@ -304,10 +304,10 @@ extension Member {
 
     /// True while the member takes part in consensus. Otherwise it applies no entries, and its replica gets no
     /// messages.
-    package var takesPart: Bool {
+    package var isParticipating: Bool {
         switch phase {
         case .serving, .draining: true
-        case .loading, .founding, .recovering, .mending, .closing, .ended: false
+        case .loading, .bootstrapping, .recovering, .repairing, .closing, .ended: false
         }
     }
 }
@@ -320,7 +320,7 @@ extension Member {
         _ batch: consuming ProposalBatch, deadline: MonotonicTime?, at now: Moment
     ) -> Result<Range<UInt64>, RejectedProposal> {
         guard case .serving = phase else {
-            return .failure(.init(reason: isEnding ? .stopped : .noLeader))
+            return .failure(.init(reason: isStopping ? .stopped : .noLeader))
         }
         return replica?.propose(batch, deadline: deadline, at: now)
             ?? .failure(.init(reason: .stopped))
@@ -331,7 +331,7 @@ extension Member {
         to successor: MemberID?, for token: UInt64, at now: Moment
     ) throws(TransferError) {
         guard case .serving = phase else {
-            throw isEnding ? .stopped : .notTakenOver(by: successor, leader: nil)
+            throw isStopping ? .stopped : .notTakenOver(by: successor, leader: nil)
         }
         try replica?.transferLeadership(to: successor, for: token, at: now)
     }
@@ -340,7 +340,7 @@ extension Member {
     package mutating func changeMembers(
         _ changes: [MembershipChange], after expected: LogIndex?, for token: UInt64, at now: Moment
     ) throws(MembershipError) {
-        guard case .serving = phase else { throw isEnding ? .stopped : .noLeader }
+        guard case .serving = phase else { throw isStopping ? .stopped : .noLeader }
         try replica?.changeMembers(changes, after: expected, for: token, at: now)
     }
 
@@ -355,12 +355,12 @@ extension Member {
     /// The error for any read in the current phase, even a stale one; nil if the member accepts reads.
     package var readRefusal: ReadError? {
         if case .serving = phase { return nil }
-        return isEnding ? .stopped : .unavailable
+        return isStopping ? .stopped : .unavailable
     }
 
-    var isEnding: Bool {
+    var isStopping: Bool {
         switch phase {
-        case .loading, .founding, .recovering, .mending, .serving: false
+        case .loading, .bootstrapping, .recovering, .repairing, .serving: false
         case .draining, .closing, .ended: true
         }
     }

@@ -113,27 +113,27 @@ package struct Mending: Sendable {
 
 // The member's behavior during a repair.
 extension Member {
-    mutating func mend(_ change: (inout Mending) -> Void) {
-        guard case .mending(var mending) = phase else { return }
+    mutating func updateRepair(_ change: (inout Mending) -> Void) {
+        guard case .repairing(var mending) = phase else { return }
         change(&mending)
-        phase = .mending(mending)
+        phase = .repairing(mending)
     }
 
     /// Requests a snapshot, and if necessary the missing entries, when a request is due.
-    mutating func askForState(at now: Moment) {
+    mutating func requestRepairIfDue(at now: Moment) {
         var question: (request: SnapshotRequest, receivers: [MemberID])?
-        mend { question = $0.request(at: now.monotonic) }
+        updateRepair { question = $0.request(at: now.monotonic) }
         guard let question else { return }
         for receiver in question.receivers {
             tell(receiver, .snapshotRequest(question.request), at: now)
         }
-        guard case .mending(let mending) = phase else { return }
+        guard case .repairing(let mending) = phase else { return }
         continueRepair(asking: mending.helpers, at: now)
     }
 
     /// Requests the next missing entries. Once all have arrived, it starts a recovery that rewrites the log.
     private mutating func continueRepair(asking peers: [MemberID], at now: Moment) {
-        guard case .mending(let mending) = phase, mending.isWithoutSource(at: now.monotonic),
+        guard case .repairing(let mending) = phase, mending.isWithoutSource(at: now.monotonic),
             let repair = mending.repair
         else { return }
         guard repair.isComplete else {
@@ -150,7 +150,7 @@ extension Member {
         switch message {
         case .request(let entry):
             var job: LogReader.Job?
-            mend {
+            updateRepair {
                 guard let fragment = $0.repair?.fragments.last(where: { $0.contains(entry) }),
                     $0.lending.begin()
                 else { return }
@@ -159,18 +159,18 @@ extension Member {
             if let job { actions.append(.read(job)) }
         case .entries(let previous, let entries):
             var isNew: Bool = false
-            mend { isNew = $0.repair?.add(entries, after: previous) ?? false }
+            updateRepair { isNew = $0.repair?.add(entries, after: previous) ?? false }
             if isNew { continueRepair(asking: [peer], at: now) }
-        case .compacted(let term): mend { $0.askForSnapshot(of: peer, in: term, at: now.monotonic) }
+        case .compacted(let term): updateRepair { $0.askForSnapshot(of: peer, in: term, at: now.monotonic) }
         }
     }
 
-    mutating func receiveWhileMending(
+    mutating func receiveWhileRepairing(
         _ frame: Frame, at now: Moment
     ) throws(DecodingFailure) {
         let (header, message) = try WireMessage.decode(frame.head, frame.tail)
         guard header.group == configuration.options.group else { return }
-        mend {
+        updateRepair {
             $0.helpers =
                 $0.helpers.filter { $0 != frame.peer }
                 + (header.takesHealthReports ? [frame.peer] : [])
@@ -178,14 +178,14 @@ extension Member {
         switch message {
         case .logRepair(let message): receive(message, from: frame.peer, at: now)
         case .message(.heartbeat(let heartbeat)):
-            mend { $0.heard(heartbeat, from: frame.peer, at: now.monotonic) }
+            updateRepair { $0.heard(heartbeat, from: frame.peer, at: now.monotonic) }
         case .snapshotPart(let part):
             var jobs: [LogReader.SnapshotJob] = []
-            mend { jobs = $0.take(part, from: frame.peer, at: now.monotonic) }
+            updateRepair { jobs = $0.take(part, from: frame.peer, at: now.monotonic) }
             for job in jobs { actions.append(.read(.snapshot(job))) }
             if jobs.isEmpty { acknowledge(at: now) }
         case .membership(.dismissal(let index)):
-            guard case .mending(let mending) = phase, index > mending.founding.origin.last.index
+            guard case .repairing(let mending) = phase, index > mending.founding.origin.last.index
             else { break }
             fail(removal(since: index))
         case .message, .promise, .entries, .forward, .forwardAdmitted, .bootstrap,
@@ -198,25 +198,25 @@ extension Member {
 
     /// Handles a finished job of the reader thread, such as the write of a received snapshot part, while this member is
     /// repairing its state.
-    mutating func takeWhileMending(_ done: LogReader.Done, at now: Moment) {
-        guard case .mending(let mending) = phase else { return }
+    mutating func takeWhileRepairing(_ done: LogReader.Done, at now: Moment) {
+        guard case .repairing(let mending) = phase else { return }
         switch done {
         case .snapshotReceived(let count):
             var snapshot: Snapshot?
-            mend { snapshot = $0.receiver.wrote(through: count) }
+            updateRepair { snapshot = $0.receiver.wrote(through: count) }
             guard let snapshot else { return }
             acknowledge(at: now)
             if count == snapshot.byteCount { actions.append(.read(.snapshot(.adopt(snapshot)))) }
         case .entriesLent(let message, let peer):
-            mend { $0.lending.end() }
+            updateRepair { $0.lending.end() }
             if let message { tell(peer, .logRepair(message), at: now) }
         case .snapshotNotReceived(let error):
-            mend { $0.receiver.reset() }
+            updateRepair { $0.receiver.reset() }
             if error.reason == .noSpace { actions.append(.read(.removeRetained)) }
             actions.append(.tell(.diskTrouble("cannot receive a snapshot: \(error)")))
         case .snapshotAdopted(_, let error):
             guard let error else { return recover(mending.founding) }
-            mend { $0.receiver.reset() }
+            updateRepair { $0.receiver.reset() }
             actions.append(.tell(.diskTrouble("\(error)")))
         case .read, .preparedPartOfSegment, .preparedSegment, .failedToPrepareSegment,
             .removedSegments, .retentionReviewed, .cameToRest, .snapshotAppended,
@@ -230,7 +230,7 @@ extension Member {
     }
 
     private mutating func acknowledge(at now: Moment) {
-        guard case .mending(let mending) = phase, let snapshot = mending.receiver.snapshot else {
+        guard case .repairing(let mending) = phase, let snapshot = mending.receiver.snapshot else {
             return
         }
         let receipt = SnapshotReceipt(
@@ -239,7 +239,7 @@ extension Member {
     }
 
     private mutating func tellLeader(_ message: WireMessage, at now: Moment) {
-        guard case .mending(let mending) = phase, let leader = mending.leader else { return }
+        guard case .repairing(let mending) = phase, let leader = mending.leader else { return }
         tell(leader, message, at: now)
     }
 

@@ -38,7 +38,7 @@ extension Applier where Machine: ~Copyable {
     package mutating func serveValues(
         of member: inout Member, isBeingRead: Bool, at now: Moment
     ) -> ValueWork {
-        guard member.takesPart else { return ValueWork() }
+        guard member.isParticipating else { return ValueWork() }
         var hasMore: Bool =
             (donor != nil || member.hasValueMessages) && exchangeValues(with: &member, at: now)
         guard let values, let tiering else { return ValueWork(hasMore: hasMore) }

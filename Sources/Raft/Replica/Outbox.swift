@@ -107,7 +107,7 @@ struct Outbox: Sendable {
 
     /// Returns about `byteCount` bytes of the commands that were sent after a message position, and
     /// marks them as resent now.
-    mutating func sentAgain(
+    mutating func takeForResend(
         after position: UInt64, byteCount: Int, at now: MonotonicTime
     ) -> [(chunk: OutboxChunk, position: UInt64)] {
         var again: [(chunk: OutboxChunk, position: UInt64)] = []
@@ -189,7 +189,7 @@ struct Outbox: Sendable {
         }
         // Chunks are in order of acceptance, so no queued chunk has expired unless the first one has.
         if hasQueued, waiting[sentCount].accepted <= queuedBefore {
-            rejected = takeBack { $0.accepted <= queuedBefore }
+            rejected = rejectQueued { $0.accepted <= queuedBefore }
         }
         return (rejected, unknown)
     }
@@ -201,7 +201,7 @@ struct Outbox: Sendable {
 
     /// Fails the commands that callers have cancelled since the last call.
     /// Queued commands are rejected, and sent ones have an unknown outcome.
-    mutating func giveUpWithdrawn() -> (rejected: [Range<UInt64>], unknown: [Range<UInt64>]) {
+    mutating func failWithdrawn() -> (rejected: [Range<UInt64>], unknown: [Range<UInt64>]) {
         guard !withdrawn.isEmpty else { return ([], []) }
         defer { withdrawn.removeAll() }
         var unknown: [Range<UInt64>] = []
@@ -216,15 +216,15 @@ struct Outbox: Sendable {
                 takesBack = true
             }
         }
-        return (takesBack ? takeBack { $0.isAbandoned } : [], unknown)
+        return (takesBack ? rejectQueued { $0.isAbandoned } : [], unknown)
     }
 
     /// Fails the commands whose caller's deadline has passed.
-    mutating func giveUpOverdue(
+    mutating func failOverdue(
         at now: MonotonicTime
     ) -> (rejected: [Range<UInt64>], unknown: [Range<UInt64>]) {
         while let first = deadlines.popDue(at: now) { withdrawn.append(first) }
-        return giveUpWithdrawn()
+        return failWithdrawn()
     }
 
     /// Whether a caller has cancelled commands or a caller's deadline has passed, so that commands may have to be failed.
@@ -261,7 +261,7 @@ struct Outbox: Sendable {
 
     /// Removes the unsent chunks of commands that match a condition, and returns their sequence numbers.
     /// Those commands are certainly not executed.
-    private mutating func takeBack(where condition: (Waiting) -> Bool) -> [Range<UInt64>] {
+    private mutating func rejectQueued(where condition: (Waiting) -> Bool) -> [Range<UInt64>] {
         var taken: [Range<UInt64>] = []
         var kept: [Waiting] = []
         for item in waiting.elements.dropFirst(sentCount) {

@@ -79,7 +79,7 @@ struct PendingReads: Sendable {
     /// Returns the ids of the batches of reads that must request a read index now, and marks them as asked.
     /// - Parameter retry: How long to wait for a reply before asking again. It is nil on a leader, whose requests to
     ///   itself cannot be lost.
-    mutating func toAsk(in term: Term, at now: MonotonicTime, retry: Interval?) -> [(
+    mutating func takeDueRequests(in term: Term, at now: MonotonicTime, retry: Interval?) -> [(
         id: UInt64, hasOffer: Bool
     )] {
         var ids: [(id: UInt64, hasOffer: Bool)] = []

@@ -158,7 +158,7 @@ extension Replica {
             let index = SnapshotHandler.finish(snapshot, &snapshots.local, core, at: now.monotonic)
         else { return }
         compactLog(through: index, at: now)
-        if disks.isFull, !makeRoom(at: now) {
+        if disks.isFull, !reclaimDiskSpace(at: now) {
             DiskSpaceHandler.renew(&disks.logBudget, snapshots.local, lastIndex: core.log.lastIndex)
         }
         for peer in snapshots.sender.takePostponed() {

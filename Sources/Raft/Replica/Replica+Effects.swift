@@ -147,7 +147,7 @@ extension Replica {
             appendUrgent(entry, at: now)
         case .readLog(let first, let last, let purpose):
             readLog(from: first, through: last, for: purpose)
-        case .handOver: handOver(at: now)
+        case .startLeadershipTransfer: startLeadershipTransfer(at: now)
         case .yieldLeadership(let successor):
             if transfers.calls.isEmpty { transfers.start(to: successor, at: now.monotonic) }
         }

@@ -12,8 +12,8 @@ extension Replica {
         package let leader: MemberID?
         /// The deadline of the leadership transfer; nil unless this member is the leader and is transferring
         /// leadership.
-        package let handOverEnd: MonotonicTime?
-        package var isTransferringLeadership: Bool { handOverEnd != nil }
+        package let transferDeadline: MonotonicTime?
+        package var isTransferringLeadership: Bool { transferDeadline != nil }
         package let log: TermIndex
         package let window: LogWindow
         /// The index of the entry that holds the member's newest configuration.
@@ -122,7 +122,7 @@ extension Replica {
     // The following methods change nothing. They are mutating so that a replica in an optional is not copied.
 
     @inline(never)
-    package mutating func glanceAtSnapshot() -> SnapshotNeed {
+    package mutating func snapshotNeed() -> SnapshotNeed {
         SnapshotHandler.need(&snapshots, core, applyQueue, shipper, isCopying: standby.isCopying)
     }
 
@@ -150,17 +150,17 @@ extension Replica {
 
     /// The member's role, term and leader.
     @inline(never)
-    package mutating func glanceAtRole() -> RoleState {
+    package mutating func roleState() -> RoleState {
         RoleState(role: core.role, term: core.term, leader: core.leader)
     }
 
     /// The time until which the member has promised its leader not to vote for another candidate.
     @inline(never)
-    package mutating func glanceAtPromise() -> MonotonicTime { core.promisedUntil }
+    package mutating func leasePromiseEnd() -> MonotonicTime { core.promisedUntil }
 
     /// The end of the leader lease and the current configuration; nil if this member holds no lease.
     @inline(never)
-    package mutating func glanceAtLease(
+    package mutating func currentLease(
         at now: Moment
     ) -> (end: MonotonicTime, voters: Configuration)? {
         guard let end = core.leaseEnd(at: now.monotonic) else { return nil }
@@ -169,57 +169,57 @@ extension Replica {
 
     /// The current cluster time. See ``clusterTime(at:)``.
     @inline(never)
-    package mutating func glanceAtClock(at now: Moment) -> ClusterTime { clusterTime(at: now) }
+    package mutating func currentClusterTime(at now: Moment) -> ClusterTime { clusterTime(at: now) }
 
     /// Whether any member's disk is known to be full.
     @inline(never)
-    mutating func glanceAtFullDisks() -> Bool { disks.isAnyFull }
+    mutating func isAnyDiskFull() -> Bool { disks.isAnyFull }
 
     /// Whether the replica has frames, disk jobs or results that wait for ``takeOutput()``.
     @inline(never)
-    mutating func glanceAtOutput() -> Bool { !output.isEmpty }
+    mutating func hasOutput() -> Bool { !output.isEmpty }
 
     /// Whether commands that add data are refused for lack of disk space. See ``refusesGrowth(at:)``.
     @inline(never)
-    package mutating func glanceAtRoom(at now: Moment) -> Bool {
+    package mutating func isGrowthRefused(at now: Moment) -> Bool {
         guard disks.isAnyFull else { return false }
         return refusesGrowth(at: now)
     }
 
     @inline(never)
-    package mutating func glanceAtLogSpace(at now: Moment) -> LogSpace {
+    package mutating func logSpace(at now: Moment) -> LogSpace {
         disks.logSpace(core, at: now.monotonic)
     }
 
     @inline(never)
-    package mutating func glanceAtHealth() -> GroupHealth { health.summary }
+    package mutating func groupHealth() -> GroupHealth { health.summary }
 
     /// A description of the first invariant that the replica violates; nil if all hold.
     @inline(never)
-    package mutating func glanceAtInvariants() -> String? { invariantViolation }
+    package mutating func firstInvariantViolation() -> String? { invariantViolation }
 
     /// The number of reads that wait for leadership confirmation, and of snapshot parts that wait for the disk.
     @inline(never)
-    package mutating func glanceAtQueues() -> (reads: Int, snapshotParts: Int) {
+    package mutating func queueLengths() -> (reads: Int, snapshotParts: Int) {
         (core.leadership?.reads.waiting.count ?? 0, snapshots.local.unwrittenParts)
     }
 
     /// Whether the log has whole segments with no entry after an index, which compaction could delete.
     @inline(never)
-    package mutating func glanceAtSegments(before index: LogIndex) -> Bool {
+    package mutating func hasSegments(before index: LogIndex) -> Bool {
         log.map.firstNeeded(after: index) != nil
     }
 
     /// Whether no command, read or leadership transfer is in progress.
     @inline(never)
-    package mutating func glanceAtQuiet() -> Bool {
+    package mutating func isIdle() -> Bool {
         proposals.outbox.isEmpty && proposals.large.isEmpty && reads.pending.isEmpty
             && transfers.calls.isEmpty
     }
 
     /// Whether committed entries wait to be passed to the state machine. See ``hasCommitted``.
     @inline(never)
-    package mutating func glanceAtBacklog() -> Bool { hasCommitted }
+    package mutating func hasBacklog() -> Bool { hasCommitted }
 
     /// Takes the next entries to apply, as ``takeCommitted(maximumBytes:)`` does, and the pending
     /// jobs for the reader thread.
@@ -245,14 +245,14 @@ extension Replica {
     }
 
     /// The number of disk reads in progress that fetch entries for the repair of other members' logs.
-    package mutating func glanceAtLentReads() -> Int { snapshots.lending.count }
+    package mutating func repairReadCount() -> Int { snapshots.lending.count }
 
     /// Returns a view of the member's current state.
     @inline(never)
     package mutating func glance() -> Glance {
         Glance(
             hardState: core.hardState, role: core.role, leader: core.leader,
-            handOverEnd: core.leadership?.transfer?.deadline, log: core.log, window: log.window,
+            transferDeadline: core.leadership?.transfer?.deadline, log: core.log, window: log.window,
             configuredAt: core.configurations.newest.index,
             commitIndex: core.commitIndex,
             durableIndex: core.durability.durableIndex,

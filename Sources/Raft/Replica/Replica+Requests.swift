@@ -72,13 +72,13 @@ extension Replica {
     /// Transfers leadership to the follower that can take it soonest, if this member leads.
     ///
     /// Commands wait meanwhile, for at most an election timeout. So let some time pass before you call it again.
-    package mutating func handOver(at now: Moment) {
+    package mutating func startLeadershipTransfer(at now: Moment) {
         guard core.role == .leader, !transfers.hasOwnCall else { return }
         transfers.start(to: nil, at: now.monotonic)
     }
 
     /// Transfers leadership to a member with free space, if this member's disk is full and a majority has free space.
-    mutating func leaveToOneWithRoom(at now: Moment) {
+    mutating func transferToMemberWithSpace(at now: Moment) {
         guard disks.isFull, core.leadership != nil, !transfers.hasOwnCall,
             let successor = disks.successor(core, at: now.monotonic)
         else { return }
@@ -179,7 +179,7 @@ extension Replica {
 
     /// Tries to free disk space by taking a snapshot or deleting the older one.
     /// - Returns: Whether space may become free soon; see ``keptOnly(_:at:)``.
-    mutating func makeRoom(at now: Moment) -> Bool {
+    mutating func reclaimDiskSpace(at now: Moment) -> Bool {
         DiskSpaceHandler.reclaim(
             &snapshots.local, applied: applyQueue.applied, at: now.monotonic, into: &output)
     }

@@ -141,7 +141,7 @@ package struct Replica: Sendable {
         if time >= core.deadline { step(.deadlinePassed, at: now) }
         if membership.hasWork(core) { runMembership(at: now) }
         runContainment(at: now)
-        if disks.takeTransferRequest() { handOver(at: now) }
+        if disks.takeTransferRequest() { startLeadershipTransfer(at: now) }
         if time >= health.nextCheck {
             HealthHandler.check(
                 &health, &core, applied: applyQueue.applied, isDiskStalled: disks.isStalled,

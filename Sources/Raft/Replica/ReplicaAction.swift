@@ -16,7 +16,7 @@ enum ReplicaAction: Sendable {
     case appendSkip(CommandPosition)
     case readLog(from: LogIndex, through: LogIndex, ReplicaLogRead.Purpose)
     /// Transfers leadership to the follower that can take it soonest.
-    case handOver
+    case startLeadershipTransfer
     /// Transfers leadership to a member, unless a transfer is in progress.
     case yieldLeadership(to: MemberID?)
 }

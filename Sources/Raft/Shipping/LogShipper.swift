@@ -95,7 +95,7 @@ extension Member {
     package mutating func ship(
         _ request: ShippingRequest, at now: Moment, initialState: (Origin) -> [UInt8]?
     ) -> ShippingWork {
-        guard takesPart, let founding, let base = replica?.core.log.base.index,
+        guard isParticipating, let founding, let base = replica?.core.log.base.index,
             replica?.mayShareState == true
         else { return .done(.failure(.unavailable)) }
         switch request {

@@ -29,7 +29,7 @@ extension Member {
     ///
     /// Of two members, the one with the higher version has every committed configuration that the other has.
     package var addressVersion: LogEnd {
-        if case .mending(let mending) = phase { return mending.addressVersion }
+        if case .repairing(let mending) = phase { return mending.addressVersion }
         return replica.map {
             LogEnd(term: $0.core.log.lastTerm, index: $0.core.configurations.newest.index)
         } ?? .zero

@@ -187,7 +187,7 @@ final class ValueService {
         member.scrub.hasValueFiles = true
         if let error = writeOutcome.take() { member.valuesWritten(error, at: now) }
         if space.takeNews() { guardReserve(of: &member, at: now) }
-        let isShort: Bool = member.isShortOfRoom
+        let isShort: Bool = member.isLowOnSpace
         space.planMeasurement(isShort: isShort, at: now.monotonic)
         let wantsSnapshot: Bool = reclaimSpace(
             isShort: isShort, logBytes: member.replica?.snapshots.local.logBytes ?? 0,

@@ -108,7 +108,7 @@ final class CallDriver: GroupPart {
             at: moment)
         switch admission {
         case .readable:
-            if consistency == .linearizable, member.replica?.glanceAtLease(at: moment) == nil {
+            if consistency == .linearizable, member.replica?.currentLease(at: moment) == nil {
                 fail(
                     "only a lease lets a linearizable read skip the confirmation",
                     found: "\(member.id) answered call \(call) at once", expected: "the read waits")

@@ -87,7 +87,7 @@ final class CallTimeouts: GroupPart {
 
     /// Checks that a member with no work in progress has answered every proposal.
     func checkPending(_ member: SimulatedMember) {
-        guard member.applying.isEmpty, member.replica?.glanceAtQuiet() == true,
+        guard member.applying.isEmpty, member.replica?.isIdle() == true,
             !member.pending.isEmpty
         else { return }
         fail(

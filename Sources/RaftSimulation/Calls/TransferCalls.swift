@@ -52,7 +52,7 @@ final class TransferCalls: GroupPart {
     func checkTransfers(
         of member: SimulatedMember, _ glance: Replica.Glance, at moment: Moment
     ) {
-        if let end = glance.handOverEnd { checkHandOver(of: member, until: end, at: moment) }
+        if let end = glance.transferDeadline { checkHandOver(of: member, until: end, at: moment) }
         guard let call = member.transfers.first, call.until < moment.monotonic else { return }
         fail(
             "whoever wants another leader is told in time",
@@ -65,7 +65,7 @@ final class TransferCalls: GroupPart {
     ) {
         // A leader checks the transfer's deadline only when it sends heartbeats, so allow two heartbeat intervals. A
         // member that no longer takes part in consensus sends none.
-        guard member.takesPart,
+        guard member.isParticipating,
             deadline + profile.options.core.heartbeatInterval * 2 <= moment.monotonic
         else { return }
         fail(

@@ -130,7 +130,7 @@ final class ConsensusChecker: GroupPart {
 
     /// Checks the cluster time with which a new leader starts, and the source of that time.
     func checkClockStart(of member: SimulatedMember, in term: Term, _ moment: Moment) {
-        guard let clock = member.replica?.glanceAtClock(at: moment) else { return }
+        guard let clock = member.replica?.currentClusterTime(at: moment) else { return }
         var isSet = false
         switch member.replica?.timekeeper.beginning {
         case .wallClocks?, .log?:
@@ -160,7 +160,7 @@ final class ConsensusChecker: GroupPart {
     var timeFloor: TimeFloor? {
         var earliest: ClusterTime?
         for member in members where member.standing?.role == .leader {
-            guard let clock = member.replica?.glanceAtClock(at: member.moment(now)) else {
+            guard let clock = member.replica?.currentClusterTime(at: member.moment(now)) else {
                 continue
             }
             earliest = min(earliest ?? clock, clock)
@@ -225,7 +225,7 @@ final class ConsensusChecker: GroupPart {
             let mark = logs.checkSearch(progress, leader: member.position, in: hardState.term)
             if let mark { self.mark(mark) }
         }
-        if role == .leader, let clock = member.replica?.glanceAtClock(at: moment) {
+        if role == .leader, let clock = member.replica?.currentClusterTime(at: moment) {
             times.shows(clock, of: member.id, in: hardState.term, at: now)
         }
         checkClocks(output, glance)

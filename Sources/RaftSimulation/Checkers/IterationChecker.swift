@@ -11,7 +11,7 @@ final class IterationChecker: GroupPart {
                 "what a member's core knows fits together", found: "\(member.id): \(violation)",
                 expected: "all invariants of the core hold")
         }
-        guard let queues = member.replica?.glanceAtQueues() else { return }
+        guard let queues = member.replica?.queueLengths() else { return }
         let limits = profile.options.core
         bound("reads", queues.reads, limits.waitingReads, member)
         // At most five snapshot parts may be queued. That includes one extra part, which says that
@@ -40,7 +40,7 @@ final class IterationChecker: GroupPart {
         of leader: SimulatedMember, _ glance: Replica.Glance, at moment: Moment
     ) {
         guard glance.role == .leader,
-            let (end, voters) = leader.replica?.glanceAtLease(at: moment)
+            let (end, voters) = leader.replica?.currentLease(at: moment)
         else { return }
         if end <= moment.monotonic {
             return fail(
@@ -115,6 +115,6 @@ final class IterationChecker: GroupPart {
 extension SimulatedMember {
     /// The virtual time until which the member has promised to vote only for its leader; nil if it has no replica.
     fileprivate var promisedUntil: MonotonicTime? {
-        (replica?.glanceAtPromise()).map(worldTime)
+        (replica?.leasePromiseEnd()).map(worldTime)
     }
 }

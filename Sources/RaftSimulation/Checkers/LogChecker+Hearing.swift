@@ -51,12 +51,12 @@ extension LogChecker {
 
     /// Checks that a member has replied to every heartbeat of an earlier term. Call it after the
     /// member's frames are sent.
-    /// - Parameter takesPart: False if the member has dropped its state to restart from a snapshot.
+    /// - Parameter isParticipating: False if the member has dropped its state to restart from a snapshot.
     ///   It then owes no replies.
-    mutating func hasSpoken(_ member: Int, takesPart: Bool) {
+    mutating func hasSpoken(_ member: Int, isParticipating: Bool) {
         guard let peer = ghosts[member].uninformed.min() else { return }
         ghosts[member].uninformed.removeAll()
-        guard takesPart else { return }
+        guard isParticipating else { return }
         fail(
             "who leads in an earlier term is told of the later one",
             found: "\(members[member]) received a heartbeat from \(peer) and did not reply",

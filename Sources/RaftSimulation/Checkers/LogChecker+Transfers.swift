@@ -6,11 +6,11 @@ internal import Raft
 extension LogChecker {
     /// Checks that a leader appends nothing during a transfer. Call it before ``sees(_:_:_:of:leads:)``.
     mutating func checkTransfer(_ glance: Replica.Glance, of member: Int) {
-        let before = ghosts[member].handOverEnd
-        ghosts[member].handOverEnd = glance.handOverEnd
+        let before = ghosts[member].transferDeadline
+        ghosts[member].transferDeadline = glance.transferDeadline
         // Check only if the same leadership transfer lasted through the iteration. One may end and the next begin
         // within an iteration, and the deadline tells them apart.
-        guard before != nil, glance.handOverEnd == before,
+        guard before != nil, glance.transferDeadline == before,
             glance.hardState.term == ghosts[member].memory.hardState.term,
             glance.log.lastIndex > ghosts[member].memory.lastIndex
         else { return }
@@ -31,7 +31,7 @@ extension LogChecker {
         ghosts[leader].toldSuccessorIn = term
         // Skip the check if the transfer has already ended in this iteration, because the leader may have appended
         // entries since it sent TimeoutNow.
-        guard ghosts[leader].handOverEnd != nil else { return }
+        guard ghosts[leader].transferDeadline != nil else { return }
         checkMatch(ghosts[leader].memory.lastIndex, of: successor, leader: leader, in: term)
     }
 }

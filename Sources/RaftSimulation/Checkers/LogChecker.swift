@@ -90,7 +90,7 @@ struct LogChecker {
         var lastQuestion: UInt64 = 0
         var lastQuestionOfEarlierLives: UInt64 = 0
         /// The deadline of the leadership transfer in progress; nil if there is none.
-        var handOverEnd: MonotonicTime?
+        var transferDeadline: MonotonicTime?
         /// The last term in which the member has sent TimeoutNow.
         var toldSuccessorIn: Term?
         /// The configurations in the in-memory log, oldest first.

@@ -61,7 +61,7 @@ final class RuleChecker {
             deliver()
             if let before, let after = voter() { check(before, after) }
         }
-        guard Self.isChecked(frame), member.takesPart, !member.lies.contains(frame.bytes),
+        guard Self.isChecked(frame), member.isParticipating, !member.lies.contains(frame.bytes),
             let (_, message) = try? WireMessage.decode(frame.bytes)
         else { return deliver() }
         let (peer, now) = (frame.peer, moment.monotonic)
@@ -77,7 +77,7 @@ final class RuleChecker {
         } else if case .message(.readIndexRequest(let request)) = message {
             reads.received(
                 request, from: peer, configuredAt: member.replica?.glance().configuredAt ?? .zero,
-                hasLease: member.replica?.glanceAtLease(at: moment) != nil)
+                hasLease: member.replica?.currentLease(at: moment) != nil)
             deliver()
         } else if case .promise(.voteRequest(let request)) = message {
             observe { elections.received(request, from: peer, before: $0, after: $1, at: now) }
@@ -136,8 +136,8 @@ final class RuleChecker {
     func finishedIteration(
         of member: SimulatedMember, _ glance: Replica.Glance, at now: MonotonicTime
     ) {
-        guard member.takesPart else { return }
-        if let end = member.replica?.glanceAtPromise() {
+        guard member.isParticipating else { return }
+        if let end = member.replica?.leasePromiseEnd() {
             elections.checkPromise(endingAt: end, at: now)
         }
         if snapshots.hasRequest, member.replica?.isTakingSnapshot == false {

@@ -103,7 +103,7 @@ final class SnapshotJobChecker: GroupPart {
 
     /// Asks a member for a snapshot, as an operator does.
     func requestSnapshot(on member: SimulatedMember) {
-        guard member.takesPart, let applied = member.replica?.glance().applied else { return }
+        guard member.isParticipating, let applied = member.replica?.glance().applied else { return }
         member.replica?.wantSnapshot()
         member.rules.snapshots.requested(through: applied)
     }
@@ -154,7 +154,7 @@ final class SnapshotJobChecker: GroupPart {
             let old = member.compactingSnapshots.last(where: {
                 logBytes(through: last) - logBytes(through: $0) >= kept
             }),
-            member.replica?.glanceAtSegments(before: old) == true
+            member.replica?.hasSegments(before: old) == true
         else { return }
         fail(
             "the log that snapshots stand for goes",

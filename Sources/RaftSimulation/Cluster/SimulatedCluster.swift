@@ -122,7 +122,7 @@ public final class SimulatedCluster<Machine: StateMachine & ~Copyable> {
     /// Returns whether a member refuses client commands that grow the data.
     public func refusesGrowth(on id: MemberID) -> Bool {
         let member = member(id)
-        return member.replica?.glanceAtRoom(at: member.moment(group.now)) ?? false
+        return member.replica?.isGrowthRefused(at: member.moment(group.now)) ?? false
     }
 
     /// Returns a member's view of its role, term and leader, or `nil` if it is not serving.

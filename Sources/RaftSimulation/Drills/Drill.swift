@@ -146,7 +146,7 @@ extension SimulatedCluster where Machine: ~Copyable {
     /// from helping with any repair.
     private func checkLentReads(of member: SimulatedMember) {
         guard member.isServing, member.readerJobs.isEmpty, member.inputs.isEmpty,
-            let count = member.replica?.glanceAtLentReads(), count > 0
+            let count = member.replica?.repairReadCount(), count > 0
         else { return }
         group.fail(
             "a finished read no longer counts against its limit",

@@ -12,7 +12,7 @@ struct RestartDrills {
     func bootWithWrongClock() {
         let members: [SimulatedMember] = drill.healthy
         guard let leader = drill.leader,
-            let time = leader.replica?.glanceAtClock(at: leader.moment(group.now)),
+            let time = leader.replica?.currentClusterTime(at: leader.moment(group.now)),
             let victim = drill.random.pick(members.filter(drill.isDispensable)),
             let late = drill.random.pick(members.filter { $0 !== victim }),
             !group.profile.options.isClockJumpLimitExplicit
@@ -29,7 +29,7 @@ struct RestartDrills {
         drill.converge("a cluster starts although one clock is wrong")
         func offset() -> Int64 {
             let shown: ClusterTime? = group.leader.flatMap {
-                $0.replica?.glanceAtClock(at: $0.moment(group.now))
+                $0.replica?.currentClusterTime(at: $0.moment(group.now))
             }
             return (shown ?? .zero).milliseconds - late.moment(group.now).wall.milliseconds
         }

@@ -115,7 +115,7 @@ extension SimulatedCluster where Machine: ~Copyable {
             world.groups.flatMap(\.members).filter { member in
                 let broken: [MemberID] = member.group.members.filter { $0.primary.breakage != nil }
                     .map(\.id)
-                let known: [DegradedMember] = member.replica?.glanceAtHealth().degradedMembers ?? []
+                let known: [DegradedMember] = member.replica?.groupHealth().degradedMembers ?? []
                 return member.isServing && !broken.contains(member.id)
                     && known.contains { !broken.contains($0.member) }
             }.map(\.id)

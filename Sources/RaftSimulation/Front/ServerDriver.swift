@@ -7,7 +7,7 @@ final class ServerDriver: GroupPart {
     /// Lets a member's server submit its requests, and queues them for the member to take in this event-loop iteration.
     func collectNodeCalls(_ member: SimulatedMember, _ moment: Moment) {
         guard let calls = member.nodeCalls else { return }
-        if !member.hasYetToServe, !member.hasActions {
+        if !member.isStarting, !member.hasActions {
             calls.runInline = { self.take($0, of: member, moment) }
         }
         calls.server?.collect()
@@ -25,7 +25,7 @@ final class ServerDriver: GroupPart {
         case .takeSnapshot: group.snapshots.requestSnapshot(on: member)
         case .scrub: member.process.requestScrub()
         case .advanceClock(let time):
-            guard member.takesPart else { return }
+            guard member.isParticipating else { return }
             member.replica?.advanceClock(to: time, at: moment)
             group.checks.noteClockSet(to: time)
         case .ship(let request, let completion):
@@ -36,10 +36,10 @@ final class ServerDriver: GroupPart {
             }
         case .hold(let change): member.process.changeHold(change, at: moment)
         case .step(let step, let count):
-            guard member.takesPart else { return }
+            guard member.isParticipating else { return }
             member.replica?.append(
                 step, after: count, to: machines.standby(member.position).state, at: moment)
-            guard step.action == .promote, let time = member.replica?.glanceAtClock(at: moment)
+            guard step.action == .promote, let time = member.replica?.currentClusterTime(at: moment)
             else { return }
             group.checks.times.promoted(with: time, at: now)
         case .readSnapshot(let job, let completion):
@@ -85,7 +85,7 @@ final class ServerDriver: GroupPart {
     /// that the member has held back behind them.
     func continueReading(_ member: SimulatedMember) {
         guard let calls = member.nodeCalls, !calls.reading.isEmpty else { return }
-        guard member.takesPart else {
+        guard member.isParticipating else {
             while let reader = calls.reading.popFirst() { reader.failure(.unavailable) }
             return
         }
@@ -110,7 +110,7 @@ final class ServerDriver: GroupPart {
 
     private func readNextSnapshotPart(_ member: SimulatedMember, _ calls: NodeCalls) {
         while let read = calls.snapshotReads.first {
-            if member.takesPart { return group.disks.submit(.snapshot(read.job), to: member) }
+            if member.isParticipating { return group.disks.submit(.snapshot(read.job), to: member) }
             calls.snapshotReads.removeFirst(1)
             read.completion(nil)
         }
@@ -139,8 +139,8 @@ final class ServerDriver: GroupPart {
     /// Tells a member's server that an event-loop iteration begins.
     func beginServerTurn(_ member: SimulatedMember, _ moment: Moment) {
         guard machines.hasFront else { return }
-        let time = member.replica?.glanceAtClock(at: moment) ?? .zero
-        let refusesGrowth = member.replica?.glanceAtRoom(at: moment) ?? false
+        let time = member.replica?.currentClusterTime(at: moment) ?? .zero
+        let refusesGrowth = member.replica?.isGrowthRefused(at: moment) ?? false
         machines.tell(
             member.position, .turn(moment.monotonic, time, refusesGrowth: refusesGrowth))
     }

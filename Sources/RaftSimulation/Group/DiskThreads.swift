@@ -53,7 +53,7 @@ final class DiskThreads: GroupPart {
             case .needsRoom:
                 // A member that finds its disk full during startup keeps only one snapshot. It can then no longer be
                 // expected to survive damage to that snapshot.
-                if !member.takesPart { member.ownSnapshots = min(member.ownSnapshots, 1) }
+                if !member.isParticipating { member.ownSnapshots = min(member.ownSnapshots, 1) }
             case .stored, .needsSpare, .foundRoom, .knows, .checked, .recordedPromise, .failed:
                 break
             }

@@ -60,7 +60,7 @@ final class EntryApplier: GroupPart {
 
     /// Applies a member's current slice of committed entries, and stops at the first one that cannot be completed yet.
     func applySlice(_ member: SimulatedMember, _ moment: Moment) {
-        guard let stream = member.stream, member.takesPart else { return }
+        guard let stream = member.stream, member.isParticipating else { return }
         guard !member.isBeingRead else { return }
         scheduler.events += 1
         var entries: [LogEntry] = []

@@ -32,7 +32,7 @@ final class EventLoops: GroupPart {
             _ = group.actions.carryOut(member, moment)
             guard member.life == life, failure == nil else { return }
             // An iteration applies only one slice of the committed entries, so the rest needs another iteration.
-            if !member.applying.isEmpty || member.replica?.glanceAtBacklog() == true {
+            if !member.applying.isEmpty || member.replica?.hasBacklog() == true {
                 wake(member)
             }
         }
@@ -123,7 +123,7 @@ final class EventLoops: GroupPart {
     private func receive(_ frame: Frame, _ member: SimulatedMember, _ moment: Moment) {
         var telling: (message: WireMessage, before: Replica.Glance)?
         // A member need not act on a forged frame, so those frames are not checked.
-        if member.takesPart, group.checks.logs.isTelling(frame, to: member.position),
+        if member.isParticipating, group.checks.logs.isTelling(frame, to: member.position),
             !member.lies.contains(frame.bytes),
             let (_, message) = try? WireMessage.decode(frame.bytes),
             let glance = member.replica?.glance()

@@ -189,7 +189,7 @@ final class MemberActions: GroupPart {
             }
         }
         if !output.frames.isEmpty { send(output.frames, from: member) }
-        group.checks.logs.hasSpoken(member.position, takesPart: member.takesPart)
+        group.checks.logs.hasSpoken(member.position, isParticipating: member.isParticipating)
         member.rules.finishedOutput()
         for job in output.logJobs {
             group.disks.submit(.perform(job), to: member)

@@ -202,9 +202,9 @@ final class SimulatedMember {
     /// The member of the run's first Raft group on the same host, which starts and stops with the host's process.
     var primary: SimulatedMember { group.world.primary.members[host.position] }
 
-    var takesPart: Bool { inspect { $0.takesPart } }
+    var isParticipating: Bool { inspect { $0.isParticipating } }
     var hasActions: Bool { inspect { $0.hasActions } }
-    var hasYetToServe: Bool { inspect { $0.hasYetToServe } }
+    var isStarting: Bool { inspect { $0.isStarting } }
 
     /// Reads `process` in place. Calling a getter on the property itself copies the whole struct.
     private func inspect(_ body: (inout Member) -> Bool) -> Bool { body(&process) }
@@ -216,7 +216,7 @@ final class SimulatedMember {
     var address: String { "member-\(id)" }
 
     /// The member's view of its role, term and leader; nil while it has no replica.
-    var standing: RoleState? { replica?.glanceAtRole() }
+    var standing: RoleState? { replica?.roleState() }
 
     /// Reads the member's clocks.
     func moment(_ now: MonotonicTime) -> Moment { host.clock.moment(now) }

@@ -148,8 +148,8 @@ final class Supervisor: GroupPart {
     private func noteCrash(_ member: SimulatedMember) {
         switch member.process.phase {
         case .loading, .ended: break
-        case .founding: mark(.crashedWhileFounding)
-        case .recovering, .mending: mark(.crashedWhileRecovering)
+        case .bootstrapping: mark(.crashedWhileFounding)
+        case .recovering, .repairing: mark(.crashedWhileRecovering)
         case .serving, .draining: if !member.logTaken.isEmpty { mark(.crashedWhileWriting) }
         case .closing: mark(.crashedWhileClosing)
         }
@@ -157,7 +157,7 @@ final class Supervisor: GroupPart {
 
     private func noteStop(_ member: SimulatedMember) {
         switch member.process.phase {
-        case .loading, .founding, .recovering, .mending: mark(.stoppedWhileStarting)
+        case .loading, .bootstrapping, .recovering, .repairing: mark(.stoppedWhileStarting)
         case .serving: mark(.stopped)
         case .draining, .closing, .ended: break
         }

@@ -84,14 +84,14 @@ final class AddressedProcess {
     /// Returns the process's term if it is a leader that would answer a read under its lease now, or else nil.
     func leaseTerm() -> Term? {
         let now: Moment = moment
-        guard member?.replica?.glanceAtLease(at: now) != nil else { return nil }
+        guard member?.replica?.currentLease(at: now) != nil else { return nil }
         return member?.replica?.glance().hardState.term
     }
 
     /// Makes the process append an entry if it is the leader.
     func write() {
         change { member, now in
-            guard member.takesPart, let time = member.replica?.clusterTime(at: now) else { return }
+            guard member.isParticipating, let time = member.replica?.clusterTime(at: now) else { return }
             member.replica?.advanceClock(to: time + .milliseconds(1), at: now)
         }
     }

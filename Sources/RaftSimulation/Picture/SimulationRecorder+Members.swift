@@ -48,8 +48,8 @@ extension SimulationRecorder {
         }
         switch member.process.phase {
         case .loading: return .starting
-        case .founding: return .founding
-        case .recovering, .mending: return .recovering
+        case .bootstrapping: return .founding
+        case .recovering, .repairing: return .recovering
         case .closing, .ended: return .down
         case .serving, .draining:
             switch member.standing?.role {

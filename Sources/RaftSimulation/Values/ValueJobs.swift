@@ -32,13 +32,13 @@ final class ValueJobs: GroupPart {
     /// A member is damaged only if the intact member has stored and applied every entry that the member has committed.
     /// The intact member then has the lost values or can compute them.
     private func strikeMajority(_ kind: DiskDamage.Kind, _ random: inout SplitMix64) -> Bool {
-        guard let intactMember, intactMember.takesPart, let safe = intactMember.replica?.glance()
+        guard let intactMember, intactMember.isParticipating, let safe = intactMember.replica?.glance()
         else {
             return false
         }
         var count: Int = 0
         for member in members where member !== intactMember {
-            guard member.takesPart, let glance = member.replica?.glance(),
+            guard member.isParticipating, let glance = member.replica?.glance(),
                 glance.commitIndex <= min(safe.applied, safe.durableIndex)
             else { continue }
             let paths: [String] = (0...random.below(4)).flatMap { _ in
@@ -57,7 +57,7 @@ final class ValueJobs: GroupPart {
         guard failure == nil else { return }
         func isDone(_ member: SimulatedMember) -> Bool {
             let disk: DiskHealth = member.process.diskHealth(at: member.moment(now))
-            return member.takesPart && member.replica?.isTakingSnapshot == false
+            return member.isParticipating && member.replica?.isTakingSnapshot == false
                 && disk.scrubPercent == nil && disk.repairingCount + disk.unrepairedCount == 0
                 && !member.disk.hasDamagedValues(
                     in: SnapshotFiles(disk: member.disk).indexes.suffix(1))
@@ -109,7 +109,7 @@ final class ValueJobs: GroupPart {
         // its state is replaced or its process ends.
         member.nodeCalls?.awaitsValues =
             work.hasMore || !member.values.jobs.isEmpty || member.process.hasDamagedValues
-            || member.values.isActive && !member.takesPart
+            || member.values.isActive && !member.isParticipating
     }
 
     /// Permanently stops the only member of a group when it is about to skip a command because a value is lost from its
@@ -201,7 +201,7 @@ final class ValueJobs: GroupPart {
     /// Tells the member that it cannot apply an entry or read its state. If an unreadable value is the cause, the run
     /// fails unless an injected fault explains it.
     func failState(of member: SimulatedMember, _ error: RaftError) {
-        if member.values.isActive, member.takesPart, machines.stateFailure(member.position) != nil {
+        if member.values.isActive, member.isParticipating, machines.stateFailure(member.position) != nil {
             mark(.valueDamageFound)
             member.values.isRepairing = true
             if error.code != .inputOutput || !member.disk.incidents.isAnythingFailed {

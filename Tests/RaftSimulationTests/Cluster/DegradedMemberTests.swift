@@ -14,7 +14,7 @@ struct DegradedMemberTests {
     }
 
     private var health: GroupHealth {
-        cluster.group.leader?.replica?.glanceAtHealth() ?? GroupHealth()
+        cluster.group.leader?.replica?.groupHealth() ?? GroupHealth()
     }
 
     @Test

@@ -30,6 +30,6 @@ struct ClockOffsetTests {
             streams: MemberStreams(), skipped: [])
         leader.replica.append(.promote(), after: 0, to: state, at: leader.now)
         leader.pass(.milliseconds(100))
-        #expect(leader.replica.glanceAtClock(at: leader.now).milliseconds == sourceTime + 100)
+        #expect(leader.replica.currentClusterTime(at: leader.now).milliseconds == sourceTime + 100)
     }
 }

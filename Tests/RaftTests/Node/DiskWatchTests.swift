@@ -13,9 +13,9 @@ import Testing
         #expect(watch.silence(at: start) == nil)
         watch.asked(1, at: start)
         watch.asked(2, at: start + .milliseconds(300))
-        let early = watch.takeSilence(at: start + .milliseconds(499))
-        let first = watch.takeSilence(at: start + .milliseconds(500))
-        let again = watch.takeSilence(at: start + .milliseconds(900))
+        let early = watch.takeStall(at: start + .milliseconds(499))
+        let first = watch.takeStall(at: start + .milliseconds(500))
+        let again = watch.takeStall(at: start + .milliseconds(900))
         #expect(early == nil && first == .milliseconds(500) && again == nil)
         let answer = watch.answered(through: 2, at: start + .milliseconds(1000))
         #expect(answer == .milliseconds(1000))
@@ -27,7 +27,7 @@ import Testing
         for number in UInt64(1)...20 {
             let now = start + .milliseconds(400 * number)
             watch.asked(number + 1, at: now)
-            let silence = watch.takeSilence(at: now + .milliseconds(399))
+            let silence = watch.takeStall(at: now + .milliseconds(399))
             let answer = watch.answered(through: number, at: now + .milliseconds(399))
             #expect(silence == nil && answer == nil)
         }

@@ -131,7 +131,7 @@ private struct Ponderer: StateMachine {
             leader.replica.applied(entry, own: nil, deadline: nil, at: leader.now)
         }
         func isDue() -> Bool {
-            if case .begin = leader.replica.glanceAtSnapshot() { true } else { false }
+            if case .begin = leader.replica.snapshotNeed() { true } else { false }
         }
         leader.replica.hasApplied(for: .seconds(9))
         #expect(!isDue())

@@ -71,8 +71,8 @@ import Testing
         let last = LogEnd(term: Term(1), index: LogIndex(9))
         let snapshot = Snapshot(last: last, byteCount: 100, checksum: 1)
         member.take(.snapshotAdopted(snapshot, nil), at: Self.now)
-        let isEnding = member.isEnding
-        #expect(isEnding)
+        let isStopping = member.isStopping
+        #expect(isStopping)
     }
 
     @Test func `a member that is mended takes a snapshot anew that it could not write`() throws {
@@ -80,12 +80,12 @@ import Testing
         let (leader, last) = (HearingReplica.ids[1], LogEnd(term: Term(1), index: LogIndex(9)))
         var mending = Mending(try Self.established(), needing: last.index, in: .zero, at: .zero)
         mending.heard(Heartbeat(term: Term(1), commit: .zero, round: 0), from: leader, at: .zero)
-        member.phase = .mending(mending)
+        member.phase = .repairing(mending)
         let snapshot = Snapshot(last: last, byteCount: 100, checksum: 1)
         let part = SnapshotPart(term: Term(1), snapshot: snapshot, offset: 0, bytes: [1, 2, 3])
         for _ in 0..<2 {
             var isTaken = false
-            member.mend { isTaken = !$0.take(part, from: leader, at: .zero).isEmpty }
+            member.updateRepair { isTaken = !$0.take(part, from: leader, at: .zero).isEmpty }
             #expect(isTaken)
             member.take(.snapshotNotReceived(FileError("write", "a", .inputOutput)), at: Self.now)
         }
@@ -132,7 +132,7 @@ import Testing
 
     @Test func `what waits for room is tried again though nothing could be thrown away`() throws {
         var member = try Self.serving()
-        member.room.lacks(.log, isMakingRoom: true, at: Self.now.monotonic)
+        member.room.lacks(.log, isReclaiming: true, at: Self.now.monotonic)
         let snapshot = Snapshot(last: .zero, byteCount: 100, checksum: 1)
         member.take(.keptOnly(snapshot, RaftError(.logDamaged, "not whole")), at: Self.now)
         let next = member.room.nextAttempt
@@ -151,8 +151,8 @@ import Testing
         _ = member.nextAction()
         member.stop(at: Self.now)
         member.take(.loaded(founding, nil), at: Self.now)
-        let isEnding = member.isEnding
-        #expect(isEnding)
+        let isStopping = member.isStopping
+        #expect(isStopping)
     }
 
     @Test func `a member that closes has nothing left to apply, whatever is committed`() throws {

@@ -23,7 +23,7 @@ import Testing
         }
         #expect(outbox.lastSent(after: 0) == at(100))
         #expect(outbox.lastSent(after: 1) == at(200))
-        #expect(outbox.sentAgain(after: 1, byteCount: 1, at: at(900)).map(\.position) == [2])
+        #expect(outbox.takeForResend(after: 1, byteCount: 1, at: at(900)).map(\.position) == [2])
         #expect(outbox.lastSent(after: 1) == at(900))
         #expect(outbox.lastSent(after: 2) == at(300))
         #expect(outbox.lastSent(after: 3) == nil)
@@ -48,7 +48,7 @@ import Testing
         for number in 1...4 as ClosedRange<UInt64> { outbox.accept(chunk(number), at: start) }
         _ = outbox.send(in: Term(1), at: start)
         for number in [3, 1, 9, 3] as [UInt64] { outbox.withdraw(number) }
-        let (rejected, unknown) = outbox.giveUpWithdrawn()
+        let (rejected, unknown) = outbox.failWithdrawn()
         #expect(rejected == [3..<4])
         #expect(unknown == [1..<2])
         #expect(outbox.byteCount == 3)
@@ -56,7 +56,7 @@ import Testing
         #expect(outbox.send(in: Term(1), at: start)?.chunk.first == 4)
         // Told already: neither once more nor, after an election, sent again.
         outbox.withdraw(1)
-        #expect(outbox.giveUpWithdrawn() == ([], []))
+        #expect(outbox.failWithdrawn() == ([], []))
         outbox.applied(term: Term(2))
         #expect(outbox.send(in: Term(2), at: start)?.chunk.first == 2)
     }
@@ -68,11 +68,11 @@ import Testing
         outbox.accept(chunk(3), at: start)
         let wait = Interval.milliseconds(1000)
         #expect(outbox.nextExpiry(queuedFor: wait, sentFor: wait) == at(200))
-        #expect(outbox.giveUpOverdue(at: at(199)) == ([], []))
-        #expect(outbox.giveUpOverdue(at: at(200)) == ([2..<3], []))
+        #expect(outbox.failOverdue(at: at(199)) == ([], []))
+        #expect(outbox.failOverdue(at: at(200)) == ([2..<3], []))
         #expect(outbox.nextExpiry(queuedFor: wait, sentFor: wait) == at(300))
         _ = outbox.send(in: Term(1), at: at(250))
-        #expect(outbox.giveUpOverdue(at: at(300)) == ([], [1..<2]))
+        #expect(outbox.failOverdue(at: at(300)) == ([], [1..<2]))
         #expect(outbox.nextExpiry(queuedFor: wait, sentFor: wait) == at(1000))
         #expect(outbox.expire(queuedBefore: at(0), sentBefore: at(0)) == ([3..<4], []))
     }

@@ -13,7 +13,7 @@ import Testing
 
     /// Has all groups confirmed and takes what may be answered.
     private func answered(_ reads: inout PendingReads) -> [UInt64] {
-        for (id, _) in reads.toAsk(in: Term(1), at: at(900), retry: nil) {
+        for (id, _) in reads.takeDueRequests(in: Term(1), at: at(900), retry: nil) {
             reads.confirmed(id, at: LogIndex(1), clock: .zero)
         }
         return reads.take(appliedThrough: LogIndex(1), settled: .zero)
@@ -54,6 +54,6 @@ import Testing
             reads.withdraw(token)
         }
         #expect(reads.count == 1)
-        #expect(reads.toAsk(in: Term(1), at: at(900), retry: nil).count <= 1 + 66)
+        #expect(reads.takeDueRequests(in: Term(1), at: at(900), retry: nil).count <= 1 + 66)
     }
 }

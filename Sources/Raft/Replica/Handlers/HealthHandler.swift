@@ -25,7 +25,7 @@ enum HealthHandler {
         // Prefer a leadership transfer to resigning: it is quicker than an election, but the
         // successor needs the whole log.
         if cause != .network, now - since < options.core.electionTimeoutMinimum {
-            output.request(.handOver)
+            output.request(.startLeadershipTransfer)
         } else {
             output.request(.step(.resign))
         }

@@ -149,7 +149,7 @@ struct MembershipHandler: Sendable {
         case .append(let configuration):
             assert(configuration.voters == core.configuration.voters || core.configuration.change?.isJoint == true, "voters change only by joint consensus")
             output.request(Self.append(configuration))
-        case .transferLeadership: output.request(.handOver)
+        case .transferLeadership: output.request(.startLeadershipTransfer)
         case nil: break
         }
     }

@@ -171,7 +171,7 @@ struct ProposalHandler: Sendable {
     ) {
         guard let leader = core.leader, leader != stream.member, outbox.sentTerm == core.term
         else { return }
-        let again = outbox.sentAgain(after: position, byteCount: options.forwardBytes, at: now)
+        let again = outbox.takeForResend(after: position, byteCount: options.forwardBytes, at: now)
         if !again.isEmpty, !isApplying { health.suspectNetwork() }
         for (chunk, position) in again {
             output.send(message(chunk, position, in: core.term, &health, at: now), to: leader)
@@ -219,13 +219,13 @@ struct ProposalHandler: Sendable {
 
     /// Fails the commands that callers have withdrawn, or whose deadlines have passed.
     mutating func cancelWithdrawn(at now: MonotonicTime, into output: inout ReplicaOutput) {
-        let cancelled = outbox.giveUpWithdrawn()
+        let cancelled = outbox.failWithdrawn()
         for sequences in cancelled.rejected { output.rejected.append((sequences, .cancelled)) }
         if !cancelled.unknown.isEmpty {
             cover(.proposalWithdrawnInDoubt)
             output.unknown += cancelled.unknown
         }
-        let overdue = outbox.giveUpOverdue(at: now)
+        let overdue = outbox.failOverdue(at: now)
         for sequences in overdue.rejected {
             output.rejected.append((sequences, .deadlineExceeded))
         }

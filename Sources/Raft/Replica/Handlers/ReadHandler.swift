@@ -47,7 +47,7 @@ struct ReadHandler: Sendable {
         into output: inout ReplicaOutput
     ) {
         guard let leader = core.leader else { return }
-        for (id, hasOffer) in pending.toAsk(
+        for (id, hasOffer) in pending.takeDueRequests(
             in: core.term, at: now, retry: Self.retryInterval(core, options))
         {
             output.request(Self.indexRequest(id, to: leader, core, takesSyncNotice: !hasOffer))

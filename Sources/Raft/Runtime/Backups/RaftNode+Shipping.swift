@@ -71,7 +71,7 @@ extension NodeLane where Machine: ~Copyable {
         at now: Moment
     ) {
         let hasInitialState: Bool = Applier<Machine>.allowsSecondInstance
-        if case .snapshot = request, !hasInitialState, member.takesPart, member.isReady,
+        if case .snapshot = request, !hasInitialState, member.isParticipating, member.isReady,
             member.replica?.snapshotIndex == .zero
         {
             if member.replica?.isTakingSnapshot == false { member.replica?.wantSnapshot() }
@@ -86,7 +86,7 @@ extension NodeLane where Machine: ~Copyable {
         case .done(let answer): completion(answer)
         case .read(let job, let finish):
             disk.submit(
-                SnapshotRead(job: job) { completion(finish($0)) }, isServing: member.takesPart)
+                SnapshotRead(job: job) { completion(finish($0)) }, isServing: member.isParticipating)
         }
     }
 
@@ -94,7 +94,7 @@ extension NodeLane where Machine: ~Copyable {
     @inline(never)
     func retryShipments(at now: Moment) {
         let hasSnapshot: Bool = member.replica?.snapshotIndex ?? .zero > .zero
-        guard hasSnapshot || !member.takesPart || member.replica?.isTakingSnapshot == false else {
+        guard hasSnapshot || !member.isParticipating || member.replica?.isTakingSnapshot == false else {
             return
         }
         for (request, completion) in exchange(&waitingShipments, with: []) {

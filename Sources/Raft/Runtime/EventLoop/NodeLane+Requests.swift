@@ -13,17 +13,17 @@ extension NodeLane where Machine: ~Copyable {
             case .crashes(let history, let recorder):
                 member.crashes = history
                 // If the member is stopping, ignore the crash recorder, because the log thread closes it.
-                guard let recorder, !member.isEnding else { break }
+                guard let recorder, !member.isStopping else { break }
                 member.inspector = recorder.watching(member.inspector)
                 containment.recorder = recorder
             case .values(let done): if lifecycle.isLoaded { applier.finish(done, at: now) }
             case .reader(.snapshotLent(let bytes)):
-                disk.finishSnapshotRead(bytes, isServing: member.takesPart)
+                disk.finishSnapshotRead(bytes, isServing: member.isParticipating)
             case .reader(let done):
                 member.take(done, at: now)
                 if !waitingShipments.isEmpty { retryShipments(at: now) }
                 if case .snapshotDamaged = done {
-                    disk.finishSnapshotRead(nil, isServing: member.takesPart)
+                    disk.finishSnapshotRead(nil, isServing: member.isParticipating)
                 }
             }
         }
@@ -32,7 +32,7 @@ extension NodeLane where Machine: ~Copyable {
 
     @inline(never)
     func takeRequests(at now: Moment) {
-        if member.hasYetToServe {
+        if member.isStarting {
             for request in inbox.takenRequests { keep(request, at: now) }
             for request in early.takeOverdue(at: now.monotonic) {
                 refuse(request, .deadlineExceeded, .deadlineExceeded)
@@ -74,11 +74,11 @@ extension NodeLane where Machine: ~Copyable {
         case .ship(let request, let completion): ship(request, completion, at: now)
         case .hold(let change): member.changeHold(change, at: now)
         case .step(let step, let count):
-            if member.takesPart, lifecycle.isLoaded {
+            if member.isParticipating, lifecycle.isLoaded {
                 let state: StandbyState = standby
                 member.replica?.append(step, after: count, to: state, at: now)
             }
-        case .readSnapshot(let read): disk.submit(read, isServing: member.takesPart)
+        case .readSnapshot(let read): disk.submit(read, isServing: member.isParticipating)
         case .transfer(let successor, let completion):
             transfer(to: successor, completion, at: now)
         case .changeMembers(let changes, let expected, let completion):
@@ -97,7 +97,7 @@ extension NodeLane where Machine: ~Copyable {
                 let request: Request = .submit(call.batch, Patience(call: call)) {
                     $0.deliver(to: [call])
                 }
-                if member.hasYetToServe { keep(request, at: now) } else { take(request, at: now) }
+                if member.isStarting { keep(request, at: now) } else { take(request, at: now) }
             }
             return
         }
@@ -203,7 +203,7 @@ extension NodeLane where Machine: ~Copyable {
     /// Starts a read between two event-loop iterations. If it could overtake earlier requests or
     /// actions, it is queued instead.
     func readAtOnce(_ consistency: ReadConsistency, _ reader: Reader) {
-        guard !member.hasYetToServe, !member.hasActions, !early.hasKept, inbox.requests.isEmpty
+        guard !member.isStarting, !member.hasActions, !early.hasKept, inbox.requests.isEmpty
         else {
             return request(.read(consistency, Patience(), reader))
         }

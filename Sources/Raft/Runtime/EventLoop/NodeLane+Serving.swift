@@ -179,7 +179,7 @@ extension NodeLane where Machine: ~Copyable {
             applying.append(contentsOf: takeCommitted())
         }
         guard !applying.isEmpty else { return false }
-        guard member.takesPart, let stream = member.replica?.stream else {
+        guard member.isParticipating, let stream = member.replica?.stream else {
             applying.removeAll()
             return false
         }
@@ -294,7 +294,7 @@ extension NodeLane where Machine: ~Copyable {
         }
         var end = monotonicTime
         if need == .part {
-            let isUrgent = applier.machine.isCaptureUrgent || member.isShortOfRoom
+            let isUrgent = applier.machine.isCaptureUrgent || member.isLowOnSpace
             switch capturePace.step(
                 at: end, idle: idleTime, isUrgent: isUrgent, freesFiles: applier.hasFilesToFree)
             {

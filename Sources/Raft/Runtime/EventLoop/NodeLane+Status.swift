@@ -31,7 +31,7 @@ extension NodeLane where Machine: ~Copyable {
         return blocking?.summary.standby ?? applier.standby
     }
 
-    var clusterTime: ClusterTime { member.replica?.glanceAtClock(at: moment) ?? .zero }
+    var clusterTime: ClusterTime { member.replica?.currentClusterTime(at: moment) ?? .zero }
 
     /// True if there are client sessions or idempotency tokens, or if that is unknown because no state is loaded.
     var hasRetryRecords: Bool {
@@ -40,7 +40,7 @@ extension NodeLane where Machine: ~Copyable {
     }
 
     var refusesGrowth: Bool {
-        member.replica?.glanceAtFullDisks() == true
-            && member.replica?.glanceAtRoom(at: moment) == true
+        member.replica?.isAnyDiskFull() == true
+            && member.replica?.isGrowthRefused(at: moment) == true
     }
 }

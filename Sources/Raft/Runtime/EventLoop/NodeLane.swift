@@ -243,7 +243,7 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         takeInputs(at: now)
         // Perform the actions first, so that a state machine is loaded before any request reads it.
         if member.hasActions { carryOut(at: now) }
-        if inbox.hasRequests || early.hasKept || member.hasYetToServe { takeRequests(at: now) }
+        if inbox.hasRequests || early.hasKept || member.isStarting { takeRequests(at: now) }
         if hasCalls { proposeCalls(at: now) }
         member.endTurn(at: now)
         carryOut(at: now)

@@ -90,7 +90,7 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
 
     /// Starts the next job on the state machine's thread, which serves reads or applies entries, unless one is running.
     func proceed(for node: Node, at now: Moment) {
-        guard node.member.takesPart else { return }
+        guard node.member.isParticipating else { return }
         limitBacklog(of: node)
         guard !isBusy else { return }
         if node.member.isReady, summary.visibleIndex > summary.index {
@@ -241,7 +241,7 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
             let value: Value = job()
             let latest: MachineSummary = thread.summary
             node.loop.perform { [self] in
-                guard started == generation, node.member.takesPart else { return }
+                guard started == generation, node.member.isParticipating else { return }
                 if let failure = latest.failure {
                     let stops: Bool = Machine._durable != nil && failure.code == .inputOutput
                     return stops ? node.member.fail(failure) : node.member.couldNotApply(failure)

@@ -14,7 +14,7 @@ extension RaftNode where Machine: ~Copyable {
     /// that the commands that free space always fit.
     public var logSpace: LogSpace {
         precondition(eventLoop.isCurrent, "logSpace was read outside the node's event loop")
-        return lane.member.replica?.glanceAtLogSpace(at: lane.moment) ?? .sufficient
+        return lane.member.replica?.logSpace(at: lane.moment) ?? .sufficient
     }
 
     /// Moves cluster time forward to the time on which the wall clocks of a majority agree.
@@ -23,7 +23,7 @@ extension RaftNode where Machine: ~Copyable {
     /// - Warning: Timers, client sessions and idempotency tokens that end within the skipped time end at once.
     public func correctClock() {
         eventLoop.perform { [lane] in
-            if lane.member.takesPart { lane.member.replica?.correctClock(at: lane.moment) }
+            if lane.member.isParticipating { lane.member.replica?.correctClock(at: lane.moment) }
             lane.wake()
         }
     }
@@ -36,7 +36,7 @@ extension RaftNode where Machine: ~Copyable {
     /// - Warning: Timers, client sessions and idempotency tokens that end within the skipped time end at once.
     public func advanceClock(to time: ClusterTime) {
         eventLoop.perform { [lane] in
-            if lane.member.takesPart {
+            if lane.member.isParticipating {
                 lane.member.replica?.advanceClock(to: time, at: lane.moment)
             }
             lane.wake()
