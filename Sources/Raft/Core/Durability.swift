@@ -59,7 +59,9 @@ package struct Durability: Sendable {
     ///   - last: The last index of the log once the request has completed.
     ///   - hardState: Whether the request writes a new term or a new vote.
     package mutating func request(last: LogIndex, bringing hardState: HardStateChange) -> UInt64 {
-        assert(last >= (requests.last?.last ?? durableIndex), "a shorter log must be reported as a truncation first")
+        assert(
+            last >= (requests.last?.last ?? durableIndex),
+            "a shorter log must be reported as a truncation first")
         lastToken += 1
         requests.append((lastToken, last))
         switch hardState {

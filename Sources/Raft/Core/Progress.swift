@@ -150,7 +150,9 @@ package struct Progress: Sendable {
             inflightBytes -= oldest.byteCount
             inflight.removeFirst(1)
         }
-        assert(mode != .replicate || !inflight.isEmpty || inflightBytes == 0, "an empty window must count no bytes")
+        assert(
+            mode != .replicate || !inflight.isEmpty || inflightBytes == 0,
+            "an empty window must count no bytes")
     }
 
     /// Handles a rejected append message: returns to probing at `resumption`, but not before the entry after the match
@@ -237,7 +239,8 @@ package struct Progress: Sendable {
             if isNew { lastProgress = now }
             let hadTimeToArrive = received < sentBeforePreviousHeartbeat
             let hasTimedOut =
-                retransmitIntervals == 1 && bytesTime == 0 || now - lastProgress >= interval * retransmitIntervals
+                retransmitIntervals == 1 && bytesTime == 0
+                || now - lastProgress >= interval * retransmitIntervals
             guard hadTimeToArrive, !isNew, hasTimedOut else { return }
             startProbing(at: match.next)
             backOff()

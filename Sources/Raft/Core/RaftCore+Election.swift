@@ -84,7 +84,8 @@ extension RaftCore {
         let request = VoteRequest(term: term, logEnd: logEnd, isTransfer: isTransfer)
         for member in configuration.members
         where member.id != id && configuration.hasVote(member.id) {
-            sendOnceDurable(.voteRequest(request), coveringLogTo: .zero, to: member.id, into: &effects)
+            sendOnceDurable(
+                .voteRequest(request), coveringLogTo: .zero, to: member.id, into: &effects)
         }
         // The candidate's own vote is counted only once it is on disk, like any other vote. See `persisted`.
     }
@@ -158,9 +159,9 @@ extension RaftCore {
             return
         }
         if hardState.vote == nil {
-            assert(role == .follower || role == .preCandidate, "a candidate has voted for itself")
             hardState.vote = sender
             persist(bringing: .vote, into: &effects)
+            assert(role == .follower || role == .preCandidate, "a candidate has voted for itself")
         }
         // Granting a vote ends this member's own pre-vote, if any, and restarts its election timer.
         becomeFollower(of: nil, at: now, into: &effects)
@@ -175,6 +176,7 @@ extension RaftCore {
         guard role == .follower, member == leader else { return }
         leaderContact = nil
         let delay = options.electionDelayAfterDisconnect
-        electionDeadline = min(electionDeadline, now + randomInterval(delay.lowerBound, delay.upperBound))
+        electionDeadline = min(
+            electionDeadline, now + randomInterval(delay.lowerBound, delay.upperBound))
     }
 }

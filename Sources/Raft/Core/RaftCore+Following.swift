@@ -51,7 +51,9 @@ extension RaftCore {
         }
         let end = header.previous.index + entries.count
         store(entries, after: header.previous.index, into: &effects)
-        assert(logContains(LogEnd(term: entries.last?.term ?? header.previous.term, index: end)), "the log must match the leader's through the end of an accepted message")
+        assert(
+            logContains(LogEnd(term: entries.last?.term ?? header.previous.term, index: end)),
+            "the log must match the leader's through the end of an accepted message")
         matched = max(matched, end)
         follow(commit: header.commit, into: &effects)
         commitSyncedEntries(into: &effects)

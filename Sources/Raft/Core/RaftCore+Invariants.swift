@@ -70,13 +70,28 @@ extension RaftCore {
         assert(hardState.follows(old.hardState), "the term must not fall, nor a vote change")
         assert(commitIndex >= old.commitIndex, "the commit index must not decrease")
         assert(promisedUntil >= old.promisedUntil, "a lease promise must not be shortened")
-        assert(term != old.hardState.term || matched >= old.matched, "the matching prefix must not shrink within a term")
-        assert(role != .leader || term == old.hardState.term, "a member must persist a term before it leads in it")
-        assert(old.role != .leader || role != .leader || log.lastIndex >= old.lastIndex, "a leader must not truncate its log")
-        assert(term == old.hardState.term || !durability.isTermDurable, "a new term must wait for a disk write")
-        assert(hardState == old.hardState || !durability.isHardStateDurable, "a new vote must wait for a disk write")
-        assert(log.lastIndex == old.lastIndex || durability.durableIndex < log.lastIndex, "new entries must wait for a disk write")
-        assert(durability.durableIndex == log.lastIndex || durability.persistedToken < durability.lastToken, "every entry must be on disk or in a pending write")
+        assert(
+            term != old.hardState.term || matched >= old.matched,
+            "the matching prefix must not shrink within a term")
+        assert(
+            role != .leader || term == old.hardState.term,
+            "a member must persist a term before it leads in it")
+        assert(
+            old.role != .leader || role != .leader || log.lastIndex >= old.lastIndex,
+            "a leader must not truncate its log")
+        assert(
+            term == old.hardState.term || !durability.isTermDurable,
+            "a new term must wait for a disk write")
+        assert(
+            hardState == old.hardState || !durability.isHardStateDurable,
+            "a new vote must wait for a disk write")
+        assert(
+            log.lastIndex == old.lastIndex || durability.durableIndex < log.lastIndex,
+            "new entries must wait for a disk write")
+        assert(
+            durability.durableIndex == log.lastIndex
+                || durability.persistedToken < durability.lastToken,
+            "every entry must be on disk or in a pending write")
     }
 
     /// True if the state that a vote request, vote or acknowledgment reports to `receiver` is on disk.

@@ -93,7 +93,9 @@ extension RaftCore {
             configuration.contains(other.member) || isRecentlyActive(other, at: now)
         }
         leadership?.progress = served
-        assert(configuration.members.allSatisfy { $0.id == id || served.position(of: $0.id) != nil }, "the leader must track every member of the configuration")
+        assert(
+            configuration.members.allSatisfy { $0.id == id || served.position(of: $0.id) != nil },
+            "the leader must track every member of the configuration")
     }
 
     /// The number of removed members that the leader still replicates to.
@@ -276,7 +278,9 @@ extension RaftCore {
         }
         leadership?.progress[position].recordReceived(
             reply.received, interval: options.heartbeatInterval, at: now)
-        if hasSmallSyncBacklog(reply) { leadership?.progress[position].arrived(through: reply.received) }
+        if hasSmallSyncBacklog(reply) {
+            leadership?.progress[position].arrived(through: reply.received)
+        }
         let round = leadership?.progress[position].confirmedRound ?? 0
         leadership?.progress[position].confirmedRound = max(round, reply.round)
         if reply.received > reply.durable, reply.round >= round {
@@ -324,9 +328,12 @@ extension RaftCore {
                 ? durable : progress.position(of: member).map { progress[$0].match } ?? .zero
         }
         guard reached > commitIndex, log.term(at: reached) == .term(term) else { return }
-        assert(configuration.quorumSatisfies { member in
- member == id ? durable >= reached : progress.contains { $0.member == member && $0.match >= reached }
-}, "a majority must have synced a committed entry")
+        assert(
+            configuration.quorumSatisfies { member in
+                member == id
+                    ? durable >= reached
+                    : progress.contains { $0.member == member && $0.match >= reached }
+            }, "a majority must have synced a committed entry")
         let isFirstOfTerm = !hasCommittedInTerm
         let readsAwaitCommit: Bool = readIndex > commitIndex
         commit(through: reached, into: &effects)

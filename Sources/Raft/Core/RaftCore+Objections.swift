@@ -65,13 +65,17 @@ extension RaftCore {
     }
 
     private func objection(to theirs: Term) -> String? {
-        guard theirs > term, theirs.rawValue - term.rawValue > Self.maximumTermGap else { return nil }
+        guard theirs > term, theirs.rawValue - term.rawValue > Self.maximumTermGap else {
+            return nil
+        }
         return "a term near \(term), not \(theirs)"
     }
 
     private func objection(to index: LogIndex) -> String? {
         let last = log.lastIndex
-        guard index > last, index.rawValue - last.rawValue > Self.maximumIndexGap else { return nil }
+        guard index > last, index.rawValue - last.rawValue > Self.maximumIndexGap else {
+            return nil
+        }
         return "an index near the last log index \(last), not \(index)"
     }
 
@@ -90,7 +94,9 @@ extension RaftCore {
         }
         let claims: [LogEnd] =
             [header.previous] + entries.map { LogEnd(term: $0.term, index: $0.index) }
-        return claims.first { $0.index <= commitIndex && ($0.term > committed || !logContains($0)) }?.index
+        return claims.first {
+            $0.index <= commitIndex && ($0.term > committed || !logContains($0))
+        }?.index
     }
 
     /// Rejects a second leader in the current term (Election Safety, dissertation Figure 3.2).
@@ -111,7 +117,8 @@ extension RaftCore {
     /// (Leader Append-Only).
     private func objection(to entries: [EntryStub], after header: AppendHeader) -> String? {
         let settled = header.term == term ? max(commitIndex, matched) : commitIndex
-        guard header.term >= term, header.previous.index < settled, logContains(header.previous) else {
+        guard header.term >= term, header.previous.index < settled, logContains(header.previous)
+        else {
             return nil
         }
         for (offset, entry) in entries.enumerated() {

@@ -17,7 +17,9 @@ extension RaftCore {
         }
         let needed: LogIndex = readIndex
         assert(usesLeases || leaseEnd(at: now) == nil, "a lease must end when leases are disabled")
-        assert(leadership?.transfer?.successor == nil || leaseEnd(at: now) == nil, "a lease must end when TimeoutNow is sent")
+        assert(
+            leadership?.transfer?.successor == nil || leaseEnd(at: now) == nil,
+            "a lease must end when TimeoutNow is sent")
         if hasCommittedInTerm, needed == commitIndex,
             isQuorumWithRequester(origin) || leadership?.lease.holds(at: now) == true
         {
@@ -25,7 +27,9 @@ extension RaftCore {
             return
         }
         let index: LogIndex? = hasCommittedInTerm ? needed : nil
-        assert(needed >= (leadership?.reads.waiting.last?.index ?? .zero), "a later read must not get a lower read index")
+        assert(
+            needed >= (leadership?.reads.waiting.last?.index ?? .zero),
+            "a later read must not get a lower read index")
         leadership?.reads.waiting.append(
             ReadRounds.Waiting(origin: origin, round: started + 1, index: index))
         startReadRoundIfNeeded(at: now, into: &effects)
@@ -48,7 +52,9 @@ extension RaftCore {
     ) {
         assert(role == .leader, "only a leader may confirm a read")
         assert(index <= commitIndex, "a confirmed read index must be committed")
-        assert(logContains(LogEnd(term: term, index: index)), "a read index must cover all earlier terms")
+        assert(
+            logContains(LogEnd(term: term, index: index)),
+            "a read index must cover all earlier terms")
         switch origin {
         case .local(let id): effects.add(.readable(id, at: index))
         case .peer(let member, let id):
@@ -82,7 +88,8 @@ extension RaftCore {
     /// Records a voter that has replied as one of the fastest followers, which are asked to confirm reads, unless they
     /// already are a majority with the leader.
     mutating func addFastFollower(of member: MemberID) {
-        guard let fastestFollowers = leadership?.reads.fastestFollowers, !isMajority(fastestFollowers),
+        guard let fastestFollowers = leadership?.reads.fastestFollowers,
+            !isMajority(fastestFollowers),
             !fastestFollowers.contains(member), configuration.hasVote(member)
         else { return }
         leadership?.reads.fastestFollowers.append(member)

@@ -30,7 +30,8 @@ extension RaftCore {
         guard let leadership, leadership.transfer == nil else { return }
         let transfer = Transfer(
             wanted: successor, deadline: now + options.electionTimeoutMinimum)
-        guard leadership.progress.contains(where: { isTransferTarget($0, by: transfer, at: now) }) else {
+        guard leadership.progress.contains(where: { isTransferTarget($0, by: transfer, at: now) })
+        else {
             return
         }
         self.leadership?.transfer = transfer
@@ -41,12 +42,16 @@ extension RaftCore {
     ///
     /// Repeating the message is harmless. The first one raises the successor's term, so it ignores the others.
     mutating func sendTimeoutNowIfReady(at now: MonotonicTime, into effects: inout Effects) {
-        guard isTransferringLeadership, let leadership, let transfer = leadership.transfer else { return }
+        guard isTransferringLeadership, let leadership, let transfer = leadership.transfer else {
+            return
+        }
         let successor = leadership.progress.first {
             $0.match == log.lastIndex && isTransferTarget($0, by: transfer, at: now)
         }
         guard let successor else { return }
-        assert(transfer.successor == nil || transfer.successor == successor.member, "a transfer must have one successor at a time")
+        assert(
+            transfer.successor == nil || transfer.successor == successor.member,
+            "a transfer must have one successor at a time")
         self.leadership?.transfer?.successor = successor.member
         // The successor may campaign at any time from now on, and lease promises do not stop votes for a transfer. So
         // the lease is unsafe for the rest of this term, even if the transfer is abandoned.
@@ -85,7 +90,9 @@ extension RaftCore {
         leadership.progress[position].isDisconnected = true
         if var transfer = leadership.transfer {
             if transfer.successor == member { transfer.successor = nil }
-            let isPossible = leadership.progress.contains { isTransferTarget($0, by: transfer, at: now) }
+            let isPossible = leadership.progress.contains {
+                isTransferTarget($0, by: transfer, at: now)
+            }
             leadership.transfer = isPossible ? transfer : nil
         }
         self.leadership = leadership

@@ -285,7 +285,9 @@ extension RaftCore {
 
 extension RaftCore {
     /// Sends a message that carries the current term, or holds it until that term is on disk.
-    mutating func sendOnceTermIsDurable(_ message: Message, to receiver: MemberID, into effects: inout Effects) {
+    mutating func sendOnceTermIsDurable(
+        _ message: Message, to receiver: MemberID, into effects: inout Effects
+    ) {
         assert(message.term == term, "a reply must carry the current term")
         if durability.isTermDurable {
             effects.add(.send(message, to: receiver))

@@ -151,7 +151,9 @@ struct HealthMonitor: Sendable {
         }
         yieldsLeadership = cause != nil && map.hasHealthyMajority(without: core.id) { $0.isWorking }
         let isCutOff: Bool = core.role == .leader && map.isCutOff(core.id)
-        if retest.isPending(isCutOff: isCutOff, hasSuccessor: yieldsLeadership, clock), cause == .network {
+        if retest.isPending(isCutOff: isCutOff, hasSuccessor: yieldsLeadership, clock),
+            cause == .network
+        {
             yieldsLeadership = false
         }
         judgeLeader(core, map)

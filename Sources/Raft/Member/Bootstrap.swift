@@ -279,7 +279,9 @@ package struct Bootstrap: Sendable {
 
     private mutating func establishIfAccepted(_ founding: Founding) -> [Action] {
         guard accepted.count == members.count else { return [] }
-        assert(isLowest && members.allSatisfy { accepted.contains($0.id) }, "every initial member must accept the lowest member's cluster id")
+        assert(
+            isLowest && members.allSatisfy { accepted.contains($0.id) },
+            "every initial member must accept the lowest member's cluster id")
         return establish(founding)
     }
 

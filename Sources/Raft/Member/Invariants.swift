@@ -70,7 +70,8 @@ extension Member.Phase {
     func mayFollow(_ earlier: Member.Phase) -> Bool {
         switch (earlier, self) {
         case (.loading, .bootstrapping), (.loading, .recovering), (.loading, .closing),
-            (.bootstrapping, .bootstrapping), (.bootstrapping, .recovering), (.bootstrapping, .closing),
+            (.bootstrapping, .bootstrapping), (.bootstrapping, .recovering),
+            (.bootstrapping, .closing),
             (.recovering, .repairing), (.recovering, .serving), (.recovering, .closing),
             (.repairing, .repairing), (.repairing, .recovering), (.repairing, .closing),
             (.serving, .recovering), (.serving, .draining), (.serving, .closing),

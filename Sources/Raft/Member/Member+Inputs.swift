@@ -193,7 +193,9 @@ extension Member {
         } else if recovered.origin.last.index > replica?.snapshotIndex ?? .zero {
             actions.append(.tell(.snapshotInstalled(through: recovered.origin.last.index)))
         }
-        assert(self.founding == nil || self.founding?.identity == founding.identity, "a recovery must not change the member's identity")
+        assert(
+            self.founding == nil || self.founding?.identity == founding.identity,
+            "a recovery must not change the member's identity")
         self.founding = founding
         guard recovered.isWhole else {
             replica = nil

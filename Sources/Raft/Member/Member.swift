@@ -180,7 +180,9 @@ extension Member {
             if let removalDeadline, now.monotonic >= removalDeadline { stop(at: now) }
             if !room.lacksNothing { retryFailedWrites(at: now) }
             if isParticipating { maintainFiles(at: now) }
-            if let due = retention.deadline, now.monotonic >= due, isParticipating { reviewRetention() }
+            if let due = retention.deadline, now.monotonic >= due, isParticipating {
+                reviewRetention()
+            }
             if promises.takeWrite(at: now.monotonic), isParticipating {
                 actions.append(.write(.recordPromise(promises.length)))
             }
@@ -214,7 +216,9 @@ extension Member {
                 deadline = min(deadline, since + configuration.markDelay)
             }
             if case .draining(let until) = phase { deadline = min(deadline, until) }
-            if case .serving = phase, let removalDeadline { deadline = min(deadline, removalDeadline) }
+            if case .serving = phase, let removalDeadline {
+                deadline = min(deadline, removalDeadline)
+            }
             if !room.lacksNothing, let next = room.nextAttempt { deadline = min(deadline, next) }
             if let next = fileDeadline { deadline = min(deadline, next) }
             if let next = retention.deadline { deadline = min(deadline, next) }

@@ -161,7 +161,8 @@ extension Member {
             var isNew: Bool = false
             updateRepair { isNew = $0.repair?.add(entries, after: previous) ?? false }
             if isNew { continueRepair(asking: [peer], at: now) }
-        case .compacted(let term): updateRepair { $0.askForSnapshot(of: peer, in: term, at: now.monotonic) }
+        case .compacted(let term):
+            updateRepair { $0.askForSnapshot(of: peer, in: term, at: now.monotonic) }
         }
     }
 

@@ -178,7 +178,8 @@ private struct MembershipDraft {
         let joining = takesVotes ? joining : joining + newcomers
         guard !voters.isEmpty else { throw .noVoterLeft }
         // Until a pending change is complete, the current voters count toward the limit too.
-        guard max(voters.count, current.voters.count) + joining.count <= Configuration.maximumVoters,
+        guard
+            max(voters.count, current.voters.count) + joining.count <= Configuration.maximumVoters,
             staying.count <= Configuration.maximumMembers
         else { throw .tooMany }
         let isLasting = Set(voters) == Set(current.voters)

@@ -77,7 +77,9 @@ struct Admissions: Sendable {
 
     /// Records the index of the log entry that holds the latest commands that a member has forwarded.
     mutating func placed(_ member: MemberID, at index: LogIndex) {
-        assert(entries.allSatisfy { ($0.awaited ?? .zero) <= index }, "forwarded commands must be appended in log order")
+        assert(
+            entries.allSatisfy { ($0.awaited ?? .zero) <= index },
+            "forwarded commands must be appended in log order")
         entries[position(of: member)].awaited = index
     }
 

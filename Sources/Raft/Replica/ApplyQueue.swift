@@ -91,7 +91,9 @@ struct ApplyQueue: Sendable {
         isReadingBack = false
         guard first == dispatched.next + readBack.count else { return }
         readBack.append(contentsOf: entries.filter { $0.index <= commit })
-        assert(readBack.isEmpty || readBack.last?.index == dispatched + readBack.count, "entries from disk must continue the dispatched ones without a gap")
+        assert(
+            readBack.isEmpty || readBack.last?.index == dispatched + readBack.count,
+            "entries from disk must continue the dispatched ones without a gap")
     }
 
     /// Records that the next entry was applied.

@@ -73,7 +73,9 @@ struct Outbox: Sendable {
     mutating func accept(
         _ chunk: OutboxChunk, at now: MonotonicTime, deadline: MonotonicTime? = nil
     ) {
-        assert(chunk.first >= (waiting.last?.chunk.sequences.upperBound ?? 0), "commands must be queued in sequence order")
+        assert(
+            chunk.first >= (waiting.last?.chunk.sequences.upperBound ?? 0),
+            "commands must be queued in sequence order")
         waiting.append(Waiting(chunk: chunk, accepted: now, state: .queued))
         byteCount += chunk.bytes.count
         guard let deadline else { return }

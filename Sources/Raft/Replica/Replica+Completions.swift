@@ -78,7 +78,9 @@ extension Replica {
     package mutating func applied(
         _ entry: LogEntry, own: UInt64?, deadline: ClusterTime?, at now: Moment
     ) -> MachineVersion {
-        assert(core.logContains(LogEnd(term: entry.term, index: entry.index)), "an applied entry must be the one in the log")
+        assert(
+            core.logContains(LogEnd(term: entry.term, index: entry.index)),
+            "an applied entry must be the one in the log")
         applyQueue.finish(entry, machineDeadline: deadline)
         snapshots.local.noteApplied(byteCount: entry.bytes.count)
         if entry.kind == .versions { versions.applied(entry) }

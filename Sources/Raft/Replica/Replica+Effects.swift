@@ -65,7 +65,9 @@ extension Replica {
                 header, through: last, to: peer, frameHeader(at: now), log.window,
                 fetched: attachment.entries, &health, at: now.monotonic, into: &output)
         case .fetch(let index, let peer):
-            assert(index > core.log.base.index && index < log.window.first, "only entries that are evicted and not compacted are fetched")
+            assert(
+                index > core.log.base.index && index < log.window.first,
+                "only entries that are evicted and not compacted are fetched")
             readLog(
                 from: index, through: min(log.window.first.previous, core.log.lastIndex),
                 for: .follower(peer))
@@ -237,7 +239,10 @@ extension Replica {
                 appendToWindow(entry)
             }
         }
-        assert(request.appended.isEmpty || log.window.entry(at: core.log.lastIndex)?.term == core.log.lastTerm, "the entries to write must be those that the core has appended")
+        assert(
+            request.appended.isEmpty
+                || log.window.entry(at: core.log.lastIndex)?.term == core.log.lastTerm,
+            "the entries to write must be those that the core has appended")
         log.write(request)
     }
 

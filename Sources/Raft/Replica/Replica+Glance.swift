@@ -252,7 +252,8 @@ extension Replica {
     package mutating func glance() -> Glance {
         Glance(
             hardState: core.hardState, role: core.role, leader: core.leader,
-            transferDeadline: core.leadership?.transfer?.deadline, log: core.log, window: log.window,
+            transferDeadline: core.leadership?.transfer?.deadline, log: core.log,
+            window: log.window,
             configuredAt: core.configurations.newest.index,
             commitIndex: core.commitIndex,
             durableIndex: core.durability.durableIndex,

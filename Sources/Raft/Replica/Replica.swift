@@ -302,7 +302,8 @@ package struct Replica: Sendable {
     @inline(__always)
     private mutating func runContainment(at now: Moment) {
         let time: MonotonicTime = now.monotonic
-        if containment.needsHorizon(leadsDeparted: core.role == .leader && core.removedFollowerCount != 0)
+        if containment.needsHorizon(
+            leadsDeparted: core.role == .leader && core.removedFollowerCount != 0)
         {
             containment.trackHorizon(core, &reads.pending, options, at: time, into: &output)
             performActions(at: now)

@@ -40,10 +40,15 @@ package struct ReplicaLog: Sendable {
     /// Adds a write to the next batch of log writes. The entries to write must be in memory.
     mutating func write(_ request: PersistRequest) {
         var job: OpenJob = openJob ?? OpenJob(token: request.token, hardState: request.hardState)
-        assert(request.token > (openJob?.token ?? jobsInFlight.last ?? 0), "writes must be in order")
+        assert(
+            request.token > (openJob?.token ?? jobsInFlight.last ?? 0), "writes must be in order")
         assert(request.hardState.follows(job.hardState), "a write must not undo a term or vote")
-        assert(request.truncateFrom == nil || job.entries.isEmpty, "a job must truncate before it appends")
-        assert(job.entries.isEmpty || job.entries.last?.index.next == request.appended.lowerBound, "a job's entries must be consecutive")
+        assert(
+            request.truncateFrom == nil || job.entries.isEmpty,
+            "a job must truncate before it appends")
+        assert(
+            job.entries.isEmpty || job.entries.last?.index.next == request.appended.lowerBound,
+            "a job's entries must be consecutive")
         job.token = request.token
         job.hardState = request.hardState
         if let index = request.truncateFrom {
@@ -58,7 +63,9 @@ package struct ReplicaLog: Sendable {
     /// While the job stays open, it collects further writes. So even a long disk stall queues only a few jobs.
     mutating func closeJob(commit: LogIndex, limit: Int = .max) -> LogJob? {
         guard jobsInFlight.count < limit, let job = openJob else { return nil }
-        assert(commit <= (job.entries.last?.index ?? window.last), "a job must not record a commit index beyond its log")
+        assert(
+            commit <= (job.entries.last?.index ?? window.last),
+            "a job must not record a commit index beyond its log")
         openJob = nil
         jobsInFlight.append(job.token)
         return LogJob(

@@ -91,7 +91,9 @@ final class AddressedProcess {
     /// Makes the process append an entry if it is the leader.
     func write() {
         change { member, now in
-            guard member.isParticipating, let time = member.replica?.clusterTime(at: now) else { return }
+            guard member.isParticipating, let time = member.replica?.clusterTime(at: now) else {
+                return
+            }
             member.replica?.advanceClock(to: time + .milliseconds(1), at: now)
         }
     }

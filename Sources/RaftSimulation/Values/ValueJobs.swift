@@ -32,7 +32,8 @@ final class ValueJobs: GroupPart {
     /// A member is damaged only if the intact member has stored and applied every entry that the member has committed.
     /// The intact member then has the lost values or can compute them.
     private func strikeMajority(_ kind: DiskDamage.Kind, _ random: inout SplitMix64) -> Bool {
-        guard let intactMember, intactMember.isParticipating, let safe = intactMember.replica?.glance()
+        guard let intactMember, intactMember.isParticipating,
+            let safe = intactMember.replica?.glance()
         else {
             return false
         }
@@ -201,7 +202,9 @@ final class ValueJobs: GroupPart {
     /// Tells the member that it cannot apply an entry or read its state. If an unreadable value is the cause, the run
     /// fails unless an injected fault explains it.
     func failState(of member: SimulatedMember, _ error: RaftError) {
-        if member.values.isActive, member.isParticipating, machines.stateFailure(member.position) != nil {
+        if member.values.isActive, member.isParticipating,
+            machines.stateFailure(member.position) != nil
+        {
             mark(.valueDamageFound)
             member.values.isRepairing = true
             if error.code != .inputOutput || !member.disk.incidents.isAnythingFailed {

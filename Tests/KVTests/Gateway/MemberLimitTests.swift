@@ -40,7 +40,9 @@ import Testing
         let followers = progress.map { FollowerStatus($0, at: .zero) }
         let peers = [1, 2, 3].map { Peer(id: nodeID($0), address: "\($0)") }
         harness.changeStatus {
-            ($0.configuration, $0.followers) = (Raft.Configuration(initialMembers: peers), followers)
+            ($0.configuration, $0.followers) = (
+                Raft.Configuration(initialMembers: peers), followers
+            )
         }
         harness.run()
         #expect(storedLimit == (isDirectory ? 1000 : 2000))

@@ -181,7 +181,8 @@ private func leader() throws -> (RaftCore, MonotonicTime) {
         let fewer = Origin(members: Array(all.members[..<2]))
         var list = PeerList()
         let updates = [(all, 0), (all, 0), (fewer, 1), (fewer, 0)].map { origin, departed in
-            list.update(to: origin.step, removedFollowerCount: departed) { _ in departed > 0 }?.map(\.id)
+            list.update(to: origin.step, removedFollowerCount: departed) { _ in departed > 0 }?.map(
+                \.id)
         }
         #expect(updates == [ids, nil, ids, [ids[0], ids[1]]])
     }

@@ -147,7 +147,8 @@ import Testing
                 FrameHeader(group: .first, clock: nil, wall: wall),
                 from: try #require(MemberID(number)), at: .zero)
             let agreed = clock.agreedTime(
-                as: peers[0].id, in: Configuration(initialMembers: peers), within: .seconds(10), at: now,
+                as: peers[0].id, in: Configuration(initialMembers: peers), within: .seconds(10),
+                at: now,
                 recent: .seconds(1))
             if let agreed { clock.jump(to: agreed, at: .zero) }
             return clock.estimate(at: .zero).map { $0.milliseconds / Self.day }

@@ -16,7 +16,8 @@ enum HealthHandler {
         }
         core.defersCampaigns = health.yieldsLeadership
         core.degradedMembers = health.summary.degradedMembers.map(\.member)
-        guard core.role == .leader, health.yieldsLeadership, let (cause, since) = health.symptom else {
+        guard core.role == .leader, health.yieldsLeadership, let (cause, since) = health.symptom
+        else {
             return
         }
         // Do not step down for a slow disk here, because the leader can still commit with the followers' disks.

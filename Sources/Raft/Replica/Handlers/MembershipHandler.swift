@@ -72,7 +72,9 @@ struct MembershipHandler: Sendable {
             let current: String? = peers.address(of: core.id)
             if former != nil, current != former { newAddress = current }
         }
-        return peers.update(to: core.configurations.newest, removedFollowerCount: core.removedFollowerCount) {
+        return peers.update(
+            to: core.configurations.newest, removedFollowerCount: core.removedFollowerCount
+        ) {
             core.leadership?.position(of: $0) != nil
         }
     }
@@ -147,7 +149,10 @@ struct MembershipHandler: Sendable {
         guard Self.isChanging(core) else { return }
         switch coordinator.nextStep(core, at: now) {
         case .append(let configuration):
-            assert(configuration.voters == core.configuration.voters || core.configuration.change?.isJoint == true, "voters change only by joint consensus")
+            assert(
+                configuration.voters == core.configuration.voters
+                    || core.configuration.change?.isJoint == true,
+                "voters change only by joint consensus")
             output.request(Self.append(configuration))
         case .transferLeadership: output.request(.startLeadershipTransfer)
         case nil: break

@@ -25,10 +25,13 @@ struct PeerList: Sendable {
     ///   - removedFollowerCount: How many removed members the leader still replicates to.
     ///   - isFollower: Whether this member leads and replicates to the given one.
     mutating func update(
-        to step: ConfigurationHistory.Step, removedFollowerCount: Int, isFollower: (MemberID) -> Bool
+        to step: ConfigurationHistory.Step, removedFollowerCount: Int,
+        isFollower: (MemberID) -> Bool
     ) -> [Peer]? {
         mayBeStale = false
-        if let source, source.removedFollowerCount == removedFollowerCount, source.step == step { return nil }
+        if let source, source.removedFollowerCount == removedFollowerCount, source.step == step {
+            return nil
+        }
         source = (step, removedFollowerCount)
         let departed = peers.filter { !step.configuration.contains($0.id) && isFollower($0.id) }
         peers = step.configuration.members + departed

@@ -86,7 +86,8 @@ extension NodeLane where Machine: ~Copyable {
         case .done(let answer): completion(answer)
         case .read(let job, let finish):
             disk.submit(
-                SnapshotRead(job: job) { completion(finish($0)) }, isServing: member.isParticipating)
+                SnapshotRead(job: job) { completion(finish($0)) }, isServing: member.isParticipating
+            )
         }
     }
 
@@ -94,7 +95,8 @@ extension NodeLane where Machine: ~Copyable {
     @inline(never)
     func retryShipments(at now: Moment) {
         let hasSnapshot: Bool = member.replica?.snapshotIndex ?? .zero > .zero
-        guard hasSnapshot || !member.isParticipating || member.replica?.isTakingSnapshot == false else {
+        guard hasSnapshot || !member.isParticipating || member.replica?.isTakingSnapshot == false
+        else {
             return
         }
         for (request, completion) in exchange(&waitingShipments, with: []) {
