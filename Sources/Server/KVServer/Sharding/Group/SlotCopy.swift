@@ -69,6 +69,9 @@ final class SlotCopy {
         let export: SlotExport = export ?? SlotExport(slots, from: store)
         self.export = export
         if isFrozen, !isFinal {
+            // Only a delayed `freeze` of an earlier move with this id arrives within a pass. The final pass would not
+            // know the keys that this pass has yet to visit, and could miss their deletion.
+            guard export.isPassComplete else { return .abort }
             isFinal = true
             export.beginPass(isFinal: true)
         }
