@@ -10,7 +10,7 @@ replies of the two servers differ in shape. The ratios are targets.
 # topic = "benchmarks"
 # tier = "release"
 # needs = ["binaries", "micromamba"]
-# seconds = 300
+# seconds = 480
 # timed = true
 
 import argparse
@@ -233,7 +233,7 @@ def body(options: argparse.Namespace) -> None:
 
 def options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("commands", nargs="*", help="such as get, 'pf*', xinfo or 'xinfo|groups'")
-    parser.add_argument("--turns", type=int, default=5, help="for each call and server")
+    parser.add_argument("--turns", type=int, default=15, help="for each call and server")
     parser.add_argument(
         "--module",
         type=Path,
