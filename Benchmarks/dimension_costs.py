@@ -80,7 +80,8 @@ def compare(dimension: Dimension, operation: Operation, sites: list[Site], turns
 
 def measure(dimension: Dimension, turns: int) -> Iterator[Row]:
     size = dimension.usual_size
-    say(f"\n{dimension.name}\n{'ratio':>6} {f'{size:,}':>10} {f'{size * FACTOR:,}':>10}  (CPU µs)")
+    sizes = f"{size:>10,} {size * FACTOR:>10,}"
+    say(f"\n{dimension.name}\n{'ratio':>6} {sizes}  (CPU µs at each size)")
     with dimension.start(size) as usual, dimension.start(size * FACTOR) as large:
         for site in (usual, large):
             prepare(site)
@@ -113,7 +114,7 @@ def body(options: argparse.Namespace) -> None:
     chosen = [d for d in DIMENSIONS if not options.dimensions or d.name in options.dimensions]
     rows = [row for dimension in chosen for row in measure(dimension, options.turns)]
     missed = sorted((row for row in rows if row.is_missed), key=lambda row: -row.ratio)
-    say(f"\n{len(missed)} of {len(rows)} operations grow without their reply")
+    say(f"\n{len(missed)} of {len(rows)} operations are above the target")
     for row in missed:
         say(f"{row.dimension:27}{row}")
     target(not missed, f"at most {LIMIT} times the CPU time at {FACTOR} times the size")
