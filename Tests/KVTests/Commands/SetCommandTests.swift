@@ -28,6 +28,8 @@ import Testing
         try kv.run("SADD b 3 4 5")
         try kv.run("SADD c 4 9")
         #expect(try kv.ask("SINTER a b").sorted == Self.set("3", "4"))
+        #expect(try kv.ask("SINTER a b c") == Self.set("4"))
+        #expect(try kv.ask("SDIFF b c a") == Self.set("5"))
         #expect(try kv.ask("SINTER a b none") == Self.set())
         #expect(try kv.ask("SUNION a b c").sorted == Self.set("1", "2", "3", "4", "5", "9"))
         #expect(try kv.ask("SDIFF a b c").sorted == Self.set("1", "2"))
