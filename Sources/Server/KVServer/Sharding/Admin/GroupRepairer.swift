@@ -3,17 +3,6 @@
 internal import KVStateMachine
 internal import Raft
 
-/// The arguments of `KV.GROUP REPAIR`.
-struct RepairRequest {
-    let group: GroupNumber
-    /// Empty to use a surviving replica.
-    var parts: [RepairPlan.Part] = []
-    /// True to go on although replicas have not loaded their data, or the survivor is damaged.
-    var isForced: Bool = false
-    var isConfirmed: Bool = false
-    var isDryRun: Bool = false
-}
-
 /// Carries out one `KV.GROUP REPAIR`: it checks that the group is lost, says what may be lost, and logs the repair.
 struct GroupRepairer {
     private typealias Answer = (replica: ClusterMap.Replica, state: ReplicaState)

@@ -78,3 +78,31 @@ struct ReplicaState: Codable, Sendable {
     /// Release 0.3.0 does not send it.
     var standing: ReplicaStanding?
 }
+
+/// The steps of an eviction. The names are part of the protocol between nodes.
+enum EvictionQuestion: Codable, Equatable, Sendable {
+    /// For the local directory: evicts once for a group's write. There is an answer only if that has made progress.
+    case room(GroupNumber, MemoryKind, bytes: Int)
+    /// The answer is a ``VictimOffer``.
+    case offer(EvictionPolicy, MemoryKind, bytes: Int)
+    /// Evicts the first victims of the offer. The answer is their number, or `OK` if another node's eviction came first.
+    case evict(count: Int)
+}
+
+/// What decides whether a group can rely on a replica. The names are part of the node protocol.
+struct ReplicaStanding: Codable, Sendable {
+    /// The replica's id in its group.
+    var member: MemberID
+    var commitIndex: UInt64 = 0
+    var appliedIndex: UInt64 = 0
+    /// The voters once a change in progress is complete.
+    var nextVoters: [MemberID]?
+    /// True if a learner becomes a voter when it has caught up.
+    var expectsVoter: Bool = false
+    var lacksIndexes: Bool = false
+    var isDiskFull: Bool = false
+    /// Why the replica is of no use, as the rest of a sentence about its node.
+    var problem: String?
+    /// Between nodes.
+    var missingLinks: [HealthSummary.Link] = []
+}

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
-internal import Raft
+package import KVStateMachine
+package import Raft
 
 /// Identifies a link: an exchange of batches between one front end and one group's back end, on the same node or not.
 struct LinkID: Hashable, Sendable {
@@ -80,4 +80,19 @@ enum AgentMessage: Sendable {
     case keyEvents([KeyEvent], of: GroupNumber, from: MemberID, isLed: Bool)
     /// A script has been denied a command, for `ACL LOG`.
     case denied(user: [UInt8], Refusal)
+}
+
+/// Names the data directory of one member of a data group.
+package struct ReplicaName: Hashable, Comparable, Sendable {
+    package let group: GroupNumber
+    package let member: MemberID
+
+    package init(group: GroupNumber, member: MemberID) {
+        self.group = group
+        self.member = member
+    }
+
+    package static func < (a: ReplicaName, b: ReplicaName) -> Bool {
+        (a.group, a.member) < (b.group, b.member)
+    }
 }

@@ -1,37 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import KVStateMachine
-package import Raft
+internal import KVStateMachine
+internal import Raft
 internal import Synchronization
-
-/// What a local replica of a group has last said about itself.
-package struct GroupReport: Sendable {
-    package let group: GroupNumber
-    package var isServing: Bool = false
-    var indexes: IndexStatus = IndexStatus()
-    /// The node of the leader that the replica knows.
-    package var leader: MemberID?
-    package var status: NodeStatus?
-    package var statistics: KVStore.Statistics = KVStore.Statistics()
-    /// The clients that wait in a blocking command at this replica.
-    var blockedCount: Int = 0
-    var waits: WaitCounts = WaitCounts()
-    var upkeep: StoreUpkeep = StoreUpkeep()
-    /// The group's copy of the users, and the version of its definitions.
-    var users: (table: UserTable, version: UInt64, era: UInt64) = (.empty, 0, 0)
-    /// What the group's back end has counted, such as keyspace hits and rounds of writes.
-    package var requests: GatewayStatistics = GatewayStatistics()
-    /// The bytes that this replica has sent for moves, and the moves that it has completed and aborted.
-    package var moves: MoveStatistics = MoveStatistics()
-    package var transactions: TransactionStatistics = TransactionStatistics()
-    /// The keys that clients can read. ``statistics`` also counts those that a move has staged.
-    package var keyCount: Int { databases.reduce(0) { $0 + $1.keys } }
-    package var databases: [DatabaseFigures] = []
-    /// The size in bytes to which `--max-memory` lets the group grow now; nil if there is no limit.
-    package var datasetLimit: Int?
-    package var writeTimes: DurationHistogram = DurationHistogram()
-    package var readTimes: DurationHistogram = DurationHistogram()
-}
 
 /// Delivers messages between the threads of one node, and holds the little that they share. It is thread-safe.
 final class Switchboard: Sendable {

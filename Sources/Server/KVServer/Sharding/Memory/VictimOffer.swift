@@ -3,16 +3,6 @@
 internal import KVStateMachine
 internal import Raft
 
-/// The steps of an eviction. The names are part of the protocol between nodes.
-enum EvictionQuestion: Codable, Equatable, Sendable {
-    /// For the local directory: evicts once for a group's write. There is an answer only if that has made progress.
-    case room(GroupNumber, MemoryKind, bytes: Int)
-    /// The answer is a ``VictimOffer``.
-    case offer(EvictionPolicy, MemoryKind, bytes: Int)
-    /// Evicts the first victims of the offer. The answer is their number, or `OK` if another node's eviction came first.
-    case evict(count: Int)
-}
-
 /// The best victims of one group without their names, the best first.
 struct VictimOffer: Equatable {
     var ranks: [Int64] = []

@@ -3,21 +3,6 @@
 package import KVStateMachine
 package import Raft
 
-/// Names the data directory of one member of a data group.
-package struct ReplicaName: Hashable, Comparable, Sendable {
-    package let group: GroupNumber
-    package let member: MemberID
-
-    package init(group: GroupNumber, member: MemberID) {
-        self.group = group
-        self.member = member
-    }
-
-    package static func < (a: ReplicaName, b: ReplicaName) -> Bool {
-        (a.group, a.member) < (b.group, b.member)
-    }
-}
-
 /// What the data directory of a new replica starts with. A member's address is the id of its node.
 package enum ReplicaOrigin: Sendable {
     /// A new group.

@@ -3,13 +3,6 @@
 internal import KVStateMachine
 internal import Raft
 
-/// What the leader of a source has done for moves since its process started.
-package struct MoveStatistics: Sendable {
-    package var sentBytes: Int = 0
-    package var completedCount: Int = 0
-    package var abortedCount: Int = 0
-}
-
 /// Drives the move that the directory has started for a group, while this member leads that group.
 ///
 /// It decides nothing: each step is a command that the source's or the target's log may refuse. A leader that finds a

@@ -3,24 +3,6 @@
 internal import KVStateMachine
 internal import Raft
 
-/// What decides whether a group can rely on a replica. The names are part of the node protocol.
-struct ReplicaStanding: Codable, Sendable {
-    /// The replica's id in its group.
-    var member: MemberID
-    var commitIndex: UInt64 = 0
-    var appliedIndex: UInt64 = 0
-    /// The voters once a change in progress is complete.
-    var nextVoters: [MemberID]?
-    /// True if a learner becomes a voter when it has caught up.
-    var expectsVoter: Bool = false
-    var lacksIndexes: Bool = false
-    var isDiskFull: Bool = false
-    /// Why the replica is of no use, as the rest of a sentence about its node.
-    var problem: String?
-    /// Between nodes.
-    var missingLinks: [HealthSummary.Link] = []
-}
-
 extension ReplicaStanding {
     init(_ status: NodeStatus, of group: GroupNumber, _ state: MemberState) {
         self.init(member: status.member)

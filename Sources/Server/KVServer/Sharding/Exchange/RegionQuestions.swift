@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVShipping
+internal import KVStateMachine
+
+/// A change of a cluster's role that an operator or the other cluster asks for.
+enum RegionChange: Codable, Equatable, Sendable {
+    case promote
+    case yield(to: RegionRecord.Peer)
+    case follow(RegionRecord.Peer)
+    case promoted(PromotionNotice)
+    /// The only former primary will never return.
+    case forget
+    /// One of them will never return. It needs machine version 16.
+    case forgetCluster(String)
+}
+
+/// What the directory's leader asks of a group's leader. It follows from the committed ``RegionRecord``, so it may arrive late
+/// or twice. The names are part of node protocol 2.
+struct StandbyOrder: Codable, Equatable, Sendable {
+    enum Task: Codable, Equatable, Sendable {
+        /// Take no more writes, and drop what an earlier generation has staged.
+        case stop
+        /// Stage a snapshot, and the entries after it at least up to the cut.
+        case copy
+        /// Install the copy, stage entries, and apply those before the cut.
+        case follow
+        case promote(Promotion)
+    }
+
+    let generation: UInt64
+    let task: Task
+    let cut: Int64
+    let source: RegionRecord.Peer
+    /// The group needs an entry from this order time on, so that the writes of all groups can be applied. Without it, as from
+    /// release 0.3.0, the group always asks for stamps.
+    var wantedCut: Int64?
+}
