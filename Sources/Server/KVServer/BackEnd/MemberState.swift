@@ -224,7 +224,7 @@ final class MemberState {
     func topology(ledBy leader: MemberID?) -> Topology {
         let places: [MemberPlace] = locate?() ?? []
         return Topology(
-            known: view.routing == nil ? places : places.compactMap(\.atSentinelPort),
+            known: view.isSharded ? places.compactMap(\.atSentinelPort) : places,
             leader: leader, status: status,
             downAfter: options.process.downAfter)
     }
@@ -234,9 +234,9 @@ final class MemberState {
         let offset = appliedIndex.rawValue
         // A health check for the master must fail in this region.
         if isStandby { return .replica(offset: offset, master: nil, isConnected: false) }
-        if let table = view.routing, !client.isOnSentinelPort {
+        if let shards = view.shards, !client.isOnSentinelPort {
             return client.isClusterClient
-                ? ClusterTopology(table).role(offset: offset)
+                ? shards.role(offset: offset)
                 : .master(offset: offset, replicas: [])
         }
         if let status, status.role == .leader {

@@ -25,3 +25,13 @@ enum ClientQuestion: Codable, Equatable, Sendable {
         }
     }
 }
+
+/// What the dashboard asks a member that it cannot reach, through one that it can. The names are part of the node
+/// protocol, from ``StoreFeature/release4Commands`` on.
+enum RelayedQuestion: Codable, Equatable, Sendable {
+    /// The answer is the body of `GET /v1/cluster`.
+    case report
+    case slowLog(count: Int)
+    /// The words of a `CLIENT LIST` or `CLIENT KILL`.
+    case clients([[UInt8]], kills: Bool)
+}

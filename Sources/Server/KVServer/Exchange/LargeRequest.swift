@@ -101,3 +101,10 @@ extension ProposalBatch {
         }
     }
 }
+
+/// Some bytes of a ``LargeRequest``, on their way to another node.
+struct RequestPart {
+    let offset: Int
+    let totalBytes: Int
+    let bytes: [UInt8]
+}

@@ -38,11 +38,12 @@ struct MemberView {
     /// True while clients track keys and the member cannot confirm that its state is current; see ``ContactMonitor``.
     var isCutOff = false
     /// Both are nil unless the cluster is sharded.
-    var routing: RoutingTable?
+    var shards: (any ShardLayout)?
     var definitions: Definitions?
     /// The version of the definitions that ``users`` belong to. A data group may have supplied newer ones than the directory.
     var usersVersion: UInt64 = 0
-    var ledSlots: LedSlots = LedSlots()
+
+    var isSharded: Bool { shards != nil }
 
     /// The user of connections that have not authenticated; nil if they have to.
     var anonymousUser: User? {
@@ -58,4 +59,18 @@ struct MemberView {
 
     /// True if all members support a machine version. Until then, a member without it would stop at its commands.
     func supports(_ version: MachineVersion) -> Bool { machineVersion >= version }
+}
+
+/// What the gateway asks about the groups of a sharded cluster. It is immutable.
+protocol ShardLayout: AnyObject, Sendable {
+    /// True once the directory has ``StoreFeature/shardedDatabases``.
+    var supportsDatabases: Bool { get }
+
+    func owner(of slot: UInt16) -> GroupNumber
+
+    /// The nodes to send a group's requests to, the best first; nil if there is no such group.
+    func replicas(of group: GroupNumber) -> [MemberID]?
+
+    /// The role of this node as cluster clients see it.
+    func role(offset: UInt64) -> ReplicationRole
 }

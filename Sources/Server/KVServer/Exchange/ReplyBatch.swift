@@ -143,3 +143,13 @@ enum Broadcast {
     /// Asks for ``RequestBatch/Message/surveyed(number:_:)``.
     case survey(number: UInt64, ClientSurvey)
 }
+
+/// Some bytes of one string of a large reply, on their way to another node.
+struct ReplyPart {
+    /// The number of the reply.
+    let number: UInt32
+    /// The position of the string among those of the reply. An encoded reply is one string.
+    let string: UInt32
+    let totalBytes: Int
+    let bytes: [UInt8]
+}

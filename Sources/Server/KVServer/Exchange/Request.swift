@@ -175,6 +175,15 @@ enum OtherRequest {
     }
 }
 
+/// Asks a group to say when it is a blocked client's turn at one of the command's keys.
+///
+/// The reply is `OK` then, or a null array at the timeout.
+struct TurnRequest {
+    let keyIndexes: [UInt16]
+    /// 0 for no timeout.
+    let milliseconds: Int64
+}
+
 /// The arguments of `KV.WATCH`.
 struct WatchRequest {
     /// The point from which a watch starts to report changes.

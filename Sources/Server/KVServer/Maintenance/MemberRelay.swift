@@ -3,16 +3,6 @@
 internal import KVStateMachine
 package import Raft
 
-/// What the dashboard asks a member that it cannot reach, through one that it can. The names are part of the node
-/// protocol, from ``StoreFeature/release4Commands`` on.
-enum RelayedQuestion: Codable, Equatable, Sendable {
-    /// The answer is the body of `GET /v1/cluster`.
-    case report
-    case slowLog(count: Int)
-    /// The words of a `CLIENT LIST` or `CLIENT KILL`.
-    case clients([[UInt8]], kills: Bool)
-}
-
 /// Sends ``RelayedQuestion``s to other members, and answers theirs.
 package final class MemberRelay {
     /// Calls back with the body of `GET /v1/cluster`.

@@ -5,13 +5,6 @@ internal import KVStateMachine
 
 /// What one node can do for a change of roles. The names are part of the protocol between nodes.
 struct NodeCheck: Codable, Equatable, Sendable {
-    struct Request: Codable, Equatable, Sendable {
-        /// A request that repeats the token gets the results of the same tests. It also salts the password.
-        let token: [UInt8]
-        /// The cluster that the node would have to follow; nil to test no link.
-        let peer: RegionRecord.Peer?
-    }
-
     enum Outcome: Codable, Equatable, Sendable {
         case off, pending, ok
         case failed(String)

@@ -12,8 +12,8 @@ final class NodeChecker {
     private unowned let calls: GroupCalls
     private let client: SourceClient
     /// The latest test of each kind, and the request that has started it.
-    private var archive: (request: NodeCheck.Request, outcome: NodeCheck.Outcome)?
-    private var link: (request: NodeCheck.Request, outcome: NodeCheck.Outcome)?
+    private var archive: (request: NodeCheckRequest, outcome: NodeCheck.Outcome)?
+    private var link: (request: NodeCheckRequest, outcome: NodeCheck.Outcome)?
 
     /// In milliseconds. A store gives up earlier.
     private static var archiveTimeout: UInt64 { 300_000 }
@@ -24,7 +24,7 @@ final class NodeChecker {
     }
 
     /// Replies with a row for each node. That of a node that has not answered has only its id.
-    func survey(_ request: NodeCheck.Request, _ answer: @escaping (KVReply) -> Void) {
+    func survey(_ request: NodeCheckRequest, _ answer: @escaping (KVReply) -> Void) {
         let nodes: [MemberID] = member.status?.configuration?.members.map(\.id) ?? []
         var rows: [[KVReply]] = nodes.map { [.text("node"), .number($0.rawValue)] }
         let countdown: Countdown = Countdown { answer(.array(rows.map { .array($0) })) }
@@ -43,7 +43,7 @@ final class NodeChecker {
 
     /// Starts the tests if the request is new, and returns their state.
     /// - Returns: nil while the node does not know the current users.
-    func check(_ request: NodeCheck.Request) -> NodeCheck? {
+    func check(_ request: NodeCheckRequest) -> NodeCheck? {
         guard member.view.isServing else { return nil }
         let options: RegionOptions = member.options.region
         var check: NodeCheck = NodeCheck(

@@ -5,14 +5,6 @@ internal import KVStateMachine
 internal import RESP
 internal import Raft
 
-/// `KV.REGION` and `KV.SHIP`.
-enum RegionRequest: Sendable {
-    case status
-    case change(RegionChange)
-    case ship(ShipRequest)
-    case check(NodeCheck.Request)
-}
-
 /// A node's part in log shipping, on the directory's event loop: it routes requests, runs the ``RegionCoordinator`` while the
 /// member leads, and keeps the latest status for operators.
 final class RegionService {

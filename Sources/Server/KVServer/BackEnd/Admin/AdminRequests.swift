@@ -235,7 +235,7 @@ final class AdminRequests {
         switch parameter {
         case .aclLogLength: String(refusals.limit)
         case .databases:
-            String(member.view.routing?.supportsDatabases == false ? 1 : KVStore.databaseCount)
+            String(member.view.shards?.supportsDatabases == false ? 1 : KVStore.databaseCount)
         case .maximumValue: String(member.view.maximumValueBytes)
         case .maximumClients: String(member.view.maximumClients)
         case .maximumMemory: String(dataLimit.configured ?? 0)
@@ -255,7 +255,7 @@ final class AdminRequests {
         case .keyEvents: pubSub.keyEvents?.text ?? ""
         case .port: String(member.options.process.port)
         case .timeout: String(member.view.observation.idleSeconds)
-        case .clusterEnabled: member.view.routing == nil ? "no" : "yes"
+        case .clusterEnabled: member.view.isSharded ? "yes" : "no"
         case .ioThreads: String(max(1, member.options.process.ioThreads))
         case .slowThreshold, .commandLogThreshold: String(member.view.observation.slowMicroseconds)
         case .slowLogLength, .commandLogLength: String(member.diagnostics.slowLog.limit)

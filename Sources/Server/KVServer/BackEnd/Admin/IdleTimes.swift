@@ -68,15 +68,15 @@ final class IdleTimes {
 
     /// Asks one member of the key's group, and then every member that an answer names.
     func find(for key: DatabaseKey, completion: @escaping (KVReply) -> Void) {
-        let table: RoutingTable? = member.view.routing
-        let group: GroupNumber = table?.map.owners[key.slot].group ?? .directory
+        let shards: (any ShardLayout)? = member.view.shards
+        let group: GroupNumber = shards?.owner(of: key.slot) ?? .directory
         let own: MemberID? = member.status?.member
         if group == .directory, members.count == 1, members.first == own,
             let report = ownReport(on: key)
         {
             return completion(Self.reply(from: [report]))
         }
-        guard let first = group == .directory ? own : table?[group]?.replicas.first else {
+        guard let first = group == .directory ? own : shards?.replicas(of: group)?.first else {
             return completion(Self.unknown(because: "no member of its group is reachable"))
         }
         var (asked, reports): ([MemberID], [IdleReport]) = ([], [])

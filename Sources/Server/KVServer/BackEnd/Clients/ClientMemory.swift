@@ -133,7 +133,7 @@ final class ClientMemory {
 
     /// In a sharded cluster, input gets only a quarter of the limit. The rest is left for the copies that the replicas make.
     private func hasRoom(for claim: Claim) -> Bool {
-        guard claim.isForInput, member.view.routing != nil else {
+        guard claim.isForInput, member.view.isSharded else {
             return hasRoom(for: claim.bytes, claim.client)
         }
         return claim.client.replyBytes + claim.bytes <= assuredBytes || mayExceedLimit(claim.client)

@@ -94,7 +94,7 @@ final class DataLimit {
     var isExceeded: Bool { effective.map { usedBytes > $0 } ?? false }
 
     /// In a sharded cluster it is true while a node has a limit, because the answer depends on the group.
-    var mayBeExceeded: Bool { configured != nil && (member.view.routing != nil || isExceeded) }
+    var mayBeExceeded: Bool { configured != nil && (member.view.isSharded || isExceeded) }
 
     /// Counts what a command may add, until its batch has been applied. Call it before the command enters the batch.
     func reserve(for command: CommandID, _ arguments: UnsafeRawBufferPointer) {

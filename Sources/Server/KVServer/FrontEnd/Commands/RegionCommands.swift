@@ -27,7 +27,7 @@ enum RegionCommands {
             guard 1...64 ~= token.count else {
                 return connection.refuse("ERR expected a token of 1 to 64 bytes")
             }
-            return connection.ask(.region(.check(NodeCheck.Request(token: token, peer: peer))))
+            return connection.ask(.region(.check(NodeCheckRequest(token: token, peer: peer))))
         case ("promote", 2): return connection.ask(.region(.change(.promote)))
         case ("yield", 4...3 + maximumAddresses), ("follow", 4...3 + maximumAddresses):
             guard let peer = peer(in: arguments, at: 2) else {

@@ -3,14 +3,6 @@
 internal import KVStateMachine
 internal import Raft
 
-/// Who must have a change of the definitions before it is acknowledged.
-enum DefinitionScope {
-    /// The reachable nodes. That is enough for a script, because a client that gets `NOSCRIPT` loads it again.
-    case nodes
-    /// Also the log of every group.
-    case groups
-}
-
 /// Spreads the directory's users, functions and scripts, and then sends the reply to the command that changed them.
 final class DefinitionPublisher {
     private let member: MemberState

@@ -50,7 +50,7 @@ enum GroupQuestion: Codable, Equatable, Sendable {
     /// For the directory's leader. Without a change, the answer is a ``RegionStatus``.
     indirect case region(RegionChange?)
     /// For the directory, from machine version 16 on. The answer is a ``NodeCheck``.
-    indirect case regionCheck(NodeCheck.Request)
+    indirect case regionCheck(NodeCheckRequest)
     /// For the directory.
     indirect case clients(ClientQuestion)
     /// For a directory whose state has a ``ReplicaStanding``. The answer lists the nodes that have answered it.

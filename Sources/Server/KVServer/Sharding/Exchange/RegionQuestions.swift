@@ -3,18 +3,6 @@
 internal import KVShipping
 internal import KVStateMachine
 
-/// A change of a cluster's role that an operator or the other cluster asks for.
-enum RegionChange: Codable, Equatable, Sendable {
-    case promote
-    case yield(to: RegionRecord.Peer)
-    case follow(RegionRecord.Peer)
-    case promoted(PromotionNotice)
-    /// The only former primary will never return.
-    case forget
-    /// One of them will never return. It needs machine version 16.
-    case forgetCluster(String)
-}
-
 /// What the directory's leader asks of a group's leader. It follows from the committed ``RegionRecord``, so it may arrive late
 /// or twice. The names are part of node protocol 2.
 struct StandbyOrder: Codable, Equatable, Sendable {

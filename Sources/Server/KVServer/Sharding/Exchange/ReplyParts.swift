@@ -3,16 +3,6 @@
 internal import KVStateMachine
 internal import Raft
 
-/// Some bytes of one string of a large reply, on their way to another node.
-struct ReplyPart {
-    /// The number of the reply.
-    let number: UInt32
-    /// The position of the string among those of the reply. An encoded reply is one string.
-    let string: UInt32
-    let totalBytes: Int
-    let bytes: [UInt8]
-}
-
 /// Owns a large reply while it is sent on a link to another node.
 ///
 /// Its long strings go first, in parts. The reply follows without them, and ``ReplyAssembly`` puts them back.

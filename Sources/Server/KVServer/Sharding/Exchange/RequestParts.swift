@@ -3,13 +3,6 @@
 internal import KVStateMachine
 internal import Raft
 
-/// Some bytes of a ``LargeRequest``, on their way to another node.
-struct RequestPart {
-    let offset: Int
-    let totalBytes: Int
-    let bytes: [UInt8]
-}
-
 /// Owns a ``LargeRequest`` while it is sent on a link to another node.
 ///
 /// The receiving member takes one upload at a time, so it first asks for a turn, which it keeps until the reply. Each part

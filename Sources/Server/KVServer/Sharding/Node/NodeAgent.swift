@@ -289,8 +289,7 @@ final class NodeAgent {
             isCurrent: backEnd.hasCaughtUp, isStandby: backEnd.member.isStandby)
         let now: UInt64 = backEnd.member.now
         backEnd.member.changeView { view in
-            view.ledSlots.update(from: view.routing, to: table, at: now)
-            view.routing = table
+            view.setRouting(table, at: now)
         }
         for report in switchboard.reports {
             // A follower does nothing with it, except to send its blocked clients away when it is leaving.

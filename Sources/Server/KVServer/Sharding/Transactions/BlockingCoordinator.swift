@@ -164,12 +164,3 @@ final class BlockingCoordinator {
 
     private func end(with reply: Reply) { CrossGroupDispatcher.end(operation, with: reply) }
 }
-
-/// Asks a group to say when it is a blocked client's turn at one of the command's keys.
-///
-/// The reply is `OK` then, or a null array at the timeout.
-struct TurnRequest {
-    let keyIndexes: [UInt16]
-    /// 0 for no timeout.
-    let milliseconds: Int64
-}

@@ -5,46 +5,6 @@ internal import RESP
 internal import Raft
 internal import SwiftRaftNumerics
 
-/// A request that the ``GroupAdmin`` answers. Most are subcommands of `KV.GROUP`.
-enum GroupRequest {
-    /// A change of the plan.
-    enum Change {
-        case add(count: Int)
-        case remove(GroupNumber)
-        case move(SlotRange, to: GroupNumber)
-        case rebalance
-        case drain(MemberID, Bool)
-        case cancel
-
-        /// Whether the plan needs the sizes of the slots. A move needs them only to check the nodes' limits.
-        func needsUsage(hasLimits: Bool) -> Bool {
-            if case .move = self { hasLimits } else { balancesSlots }
-        }
-
-        var balancesSlots: Bool {
-            switch self {
-            case .add, .remove, .rebalance: true
-            case .move, .drain, .cancel: false
-            }
-        }
-    }
-
-    struct Options {
-        var replicaCount: Int?
-        var isConfirmed: Bool = false
-        var isDryRun: Bool = false
-    }
-
-    case list, status
-    case change(Change, Options)
-    case pause(milliseconds: Int64)
-    case snapshot(milliseconds: UInt16, nodes: [MemberID])
-    case repair(RepairRequest)
-    case upload(token: UInt64, offset: Int, [UInt8])
-    /// Sends the reply of a command that has changed the definitions, once the change has spread.
-    case publish(DefinitionScope, KVReply)
-}
-
 /// Validates `KV.GROUP` and answers `KV.FORWARD`. It owns nothing.
 enum GroupCommands {
     /// The longest pause of moves, so that a backup that has died does not stop them for good.
@@ -86,7 +46,8 @@ enum GroupCommands {
         case "list": return connection.ask(.groups(.list))
         case "status": return connection.ask(.groups(.status))
         case "select":
-            guard connection.context.view.routing?[group] != nil || group == .directory else {
+            guard connection.context.view.shards?.replicas(of: group) != nil || group == .directory
+            else {
                 return connection.refuse("ERR there is no group \(numbers[0]): see KV.GROUP LIST")
             }
             connection.router?.selectedGroup = group
@@ -140,7 +101,8 @@ enum GroupCommands {
         }
         let group: GroupNumber = GroupNumber(clamping: number)
         if group != .directory {
-            guard connection.context.view.routing?[group] != nil, let router = connection.router
+            guard connection.context.view.shards?.replicas(of: group) != nil,
+                let router = connection.router
             else {
                 return connection.refuse("ERR there is no group \(number): see KV.GROUP LIST")
             }

@@ -5,25 +5,15 @@ internal import KVStateMachine
 internal import Raft
 internal import SwiftRaftNumerics
 
-/// The cluster that has taken over from this one, as Sentinel and Cluster clients see it: its nodes are the masters, and the
-/// local ones are their replicas. It is immutable.
-final class Successor: Sendable {
-    /// nil if it has the same addresses as this cluster, or unknown ones. So are ``sentinel`` and ``nodes``.
-    let layout: ClientLayout?
-    let sentinel: Topology?
-    let nodes: ClusterNodes?
-    /// True if the local data no longer follows any primary. The local nodes then count as down.
-    let isFrozen: Bool
-
-    init(_ layout: ClientLayout?, isFrozen: Bool, _ member: MemberState) {
+extension Successor {
+    convenience init(_ layout: ClientLayout?, isFrozen: Bool, _ member: MemberState) {
         let own: [MemberPlace] = member.locate?() ?? []
         let isUsable: Bool =
             layout?.isValid == true && layout?.cluster != member.clusterName
             && layout?.masters.contains { own.map(\.clientAddress.text).contains($0.address) }
                 == false
-        self.isFrozen = isFrozen
         guard let layout, isUsable else {
-            (self.layout, sentinel, nodes) = (nil, nil, nil)
+            self.init(layout: nil, sentinel: nil, nodes: nil, isFrozen: isFrozen)
             return
         }
         // The other cluster's nodes need ids that no local node has.
@@ -41,22 +31,15 @@ final class Successor: Sendable {
         let replicas: [ClusterNodes.Node] = own.enumerated().map {
             ClusterNodes.Node(place: replica($1), master: ids[$0 % layout.masters.count])
         }
-        self.layout = layout
-        sentinel = Topology(
+        let sentinel: Topology = Topology(
             known: master + member.topology(ledBy: nil).members.map(replica),
             leader: master.first?.id, status: member.status,
             downAfter: member.options.process.downAfter)
-        nodes = ClusterNodes(
+        let nodes: ClusterNodes = ClusterNodes(
             nodes: masters + replicas, local: member.status?.member,
             cluster: member.status?.cluster, epoch: "0", isSharded: member.view.routing != nil,
             foreignNames: Dictionary(uniqueKeysWithValues: zip(ids, layout.masters.map(\.name))))
-    }
-
-    /// The error that sends a cluster client to the slot's master; nil if there is none.
-    func redirection(of slot: UInt16) -> String? {
-        nodes?.nodes.first { $0.slots.contains { $0.contains(slot) } }.map {
-            "MOVED \(slot) \($0.place.clientAddress.name)"
-        }
+        self.init(layout: layout, sentinel: sentinel, nodes: nodes, isFrozen: isFrozen)
     }
 
     private static func place(_ id: MemberID, _ address: String?) -> MemberPlace? {

@@ -132,14 +132,3 @@ enum RecoveryCommands {
         return first...last
     }
 }
-
-/// The arguments of `KV.GROUP REPAIR`.
-struct RepairRequest {
-    let group: GroupNumber
-    /// Empty to use a surviving replica.
-    var parts: [RepairPlan.Part] = []
-    /// True to go on although replicas have not loaded their data, or the survivor is damaged.
-    var isForced: Bool = false
-    var isConfirmed: Bool = false
-    var isDryRun: Bool = false
-}
