@@ -185,3 +185,21 @@ package struct ProcessDescription: Sendable {
 
     var peerTraffic: PeerTraffic { services.peerTraffic?() ?? PeerTraffic() }
 }
+
+/// The sizes of the steps in which slots move.
+package struct MoveLimits: Sendable {
+    /// The keys and bytes of one move, unless a single slot has more. They bound the pauses at the handover.
+    package var keyCount: Int = 8192
+    package var byteCount: Int = 8 << 20
+    package var chunkBytes: Int = 256 << 10
+
+    package init() {}
+}
+
+/// Which commands of a connection to the proxy port take effect in the order in which they were sent.
+package enum ProxyOrder: String, CaseIterable, Sendable {
+    /// All of them.
+    case connection
+    /// Those that have a key in common.
+    case key
+}

@@ -29,13 +29,10 @@ package final class BackEnd {
     private let notices: NoticeReceiver
     private lazy var eventListeners: EventListeners = EventListeners(self)
     let admission: WriteAdmission
-    let locks: LockQueue
     let fence: PermissionFence
     private let events: EntryEvents
     /// Set if the back end can serve slots of a sharded cluster.
-    weak var service: GroupService?
-    /// Set in the directory's back end.
-    weak var agent: NodeAgent?
+    weak var observer: (any ShardObserver)?
     /// True once the member has applied everything that was committed before it started.
     private(set) var hasCaughtUp = false
     private var hasServed = false
@@ -70,8 +67,7 @@ package final class BackEnd {
             member, memory, inFlight, dataLimit, evictor, writes, subscribers)
         watchers = Watchers(member, reads)
         exports = Exports(member, reads)
-        locks = LockQueue(member)
-        blocked = BlockedClients(member, reads, admission, writes, locks)
+        blocked = BlockedClients(member, reads, admission, writes)
         tracking = KeyTracking(member, memory, clients, writes)
         operations = OperatorRequests(member, memory, reads, writes, dataLimit)
         let info = InfoReport(
@@ -81,11 +77,10 @@ package final class BackEnd {
         notices = NoticeReceiver(
             clients: clients, memory: memory, pubSub: pubSub, watchers: watchers, blocked: blocked,
             tracking: tracking, operations: operations, admin: admin, exports: exports,
-            locks: locks,
-            longReads: longReads, fence: fence)
+            admission: admission, longReads: longReads, fence: fence)
         runner = RequestRunner(
             member, inFlight, reads, writes, admission, pubSub, watchers, blocked, admin, tracking,
-            exports, locks, fence)
+            exports, fence)
         events = EntryEvents(
             clients: clients, pubSub: pubSub, watchers: watchers, blocked: blocked,
             tracking: tracking)
@@ -116,15 +111,13 @@ package final class BackEnd {
             member.node.withStore { member.indexes.caughtUp($0, at: member.now) }
             nextStatusAt = member.now
             serveIfReady()
-            service?.observe(status)
+            observer?.observe(status)
         }
     }
 
     /// Accepts data commands, unless a new cluster is still creating its groups.
     func serveIfReady() {
-        guard hasCaughtUp, !hasServed, agent?.awaitsInitialGroups != true,
-            agent?.awaitsRestoredGroups != true, member.regions?.awaitsRole != true
-        else { return }
+        guard hasCaughtUp, !hasServed, member.control?.delaysServing != true else { return }
         hasServed = true
         member.changeView { $0.isServing = $0.diversion == nil }
     }
@@ -207,12 +200,12 @@ package final class BackEnd {
         member.appliedIndex = index
         statusBackoff.noteActivity()
         let messages = store.news.takeMessages()
-        if !isNext { self.service?.stateWasReplaced() }
-        let service: GroupService? = store.isSharded ? service : nil
-        service?.applied(store, isNext: isNext, messages)
-        if service != nil { agent?.applied(store, at: index, isNext: isNext) }
+        if !isNext { self.observer?.stateWasReplaced() }
+        let observer: (any ShardObserver)? = store.isSharded ? observer : nil
+        observer?.applied(store, isNext: isNext, messages)
+        if observer != nil { member.control?.applied(store, at: index, isNext: isNext) }
         guard isNext else { return stateWasReplaced(by: store) }
-        events.distribute(from: store, at: index, messages, through: service)
+        events.distribute(from: store, at: index, messages, through: observer)
     }
 
     @inline(never)
@@ -226,7 +219,7 @@ package final class BackEnd {
     }
 
     func logScriptRefusal(_ refusal: Refusal, of user: [UInt8]) {
-        if let service, service.group != .directory { return service.relay(refusal, of: user) }
+        if let observer, observer.group != .directory { return observer.relay(refusal, of: user) }
         admin.logRefusal(refusal, .script, user: user, client: "")
     }
 
@@ -256,7 +249,7 @@ package final class BackEnd {
         inFlight.release(0)
         subscribers.observe(status)
         exports.observe(status)
-        service?.observe(status)
+        observer?.observe(status)
         evictor.enforceLimit()
     }
 
@@ -264,7 +257,7 @@ package final class BackEnd {
 
     // MARK: One iteration
 
-    /// ``Gateway/collect(now:)`` calls this. The simulator also does, in an iteration that only the node has caused.
+    /// `Gateway.collect` calls this. The simulator also does, in an iteration that only the node has caused.
     package func beginIteration(now: MonotonicTime) {
         member.beginIteration(now: now)
         memory.beginIteration()
@@ -333,7 +326,9 @@ package final class BackEnd {
     func resumeClients() {
         if member.now >= nextStatusAt {
             nextStatusAt = member.now + Self.statusMilliseconds
-            if statusBackoff.isDue(isIdle: service != nil && agent == nil && member.isPassive) {
+            if statusBackoff.isDue(
+                isIdle: observer != nil && member.control == nil && member.isPassive)
+            {
                 refreshStatus()
             }
         }
@@ -341,7 +336,7 @@ package final class BackEnd {
         if member.now >= member.indexes.nextCheck { member.reviewIndexes() }
         tracking.resume()
         admin.control.endPauseIfDue()
-        locks.resume()
+        admission.shard?.resume()
         longReads.resume()
         repeat {
             blocked.wakeClients()
@@ -384,7 +379,9 @@ package final class BackEnd {
     var nextDeadline: MonotonicTime? {
         let next = min(
             memory.nextCheck, blocked.nextTimeout, tracking.nextCheck, admin.control.pauseEnd,
-            min(operations.waits.nextCheck, locks.nextCheck, subscribers.nextCheck),
+            min(
+                operations.waits.nextCheck, admission.shard?.nextCheck ?? .max,
+                subscribers.nextCheck),
             member.indexes.nextCheck, longReads.nextCheck)
         // Later times would overflow, and never come.
         guard next < .max / 1_000_000 else { return writes.deadline }

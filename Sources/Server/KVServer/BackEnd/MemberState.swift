@@ -14,11 +14,9 @@ final class MemberState {
     /// The last entry whose changes and messages have been processed.
     var appliedIndex = LogIndex.zero
     var locate: (() -> [MemberPlace])?
-    /// Set in the directory's back end, if the cluster can be sharded.
-    weak var groups: GroupAdmin?
-    weak var regions: RegionService?
-    weak var maintenance: Maintenance?
-    weak var relay: MemberRelay?
+    /// Both are set in the directory's back end, if the cluster can be sharded.
+    weak var groups: (any NodeGroups)?
+    weak var control: (any NodeControl)?
     /// True while the group follows another cluster, or has stopped taking writes in order to.
     var isStandby: Bool = false
     /// On a standby, its ``GroupNote/clockLead`` as of the latest status.
@@ -52,7 +50,7 @@ final class MemberState {
     var isWallClockOutvoted: Bool = false
     /// How far a majority of wall clocks are ahead of ``clientTime``; nil if they disagree. A data group has the directory's value.
     var majorityOffset: Int64?
-    /// True while a data group waits for its leader to compare its clock with the directory's. See ``GroupClock``.
+    /// True while a data group waits for its leader to compare its clock with the directory's. See `GroupClock`.
     var awaitsAlignment: Bool = false { didSet { if awaitsAlignment { restrictsWrites = true } } }
     /// True while ``WriteRestrictions`` apply.
     private(set) var restrictsWrites: Bool = false
@@ -159,7 +157,7 @@ final class MemberState {
     /// In a sharded cluster, the users go back to a lower version only when another cluster's history replaces this one.
     ///
     /// That happens on a standby. A member that skips the standby period through a snapshot sees a higher era, or
-    /// is corrected by ``UserFallback``.
+    /// is corrected by `UserFallback`.
     @inline(__always)
     func learnUsers(of store: borrowing KVStore) {
         let (users, version): (UserTable, UInt64) = (store.users, store.definitionsVersion)

@@ -13,7 +13,7 @@ struct NoticeReceiver {
     let operations: OperatorRequests
     let admin: AdminRequests
     let exports: Exports
-    let locks: LockQueue
+    let admission: WriteAdmission
     let longReads: LongReads
     let fence: PermissionFence
 
@@ -61,20 +61,20 @@ struct NoticeReceiver {
             fence.permissionsChanged(of: client, to: user)
             blocked.recheck(client, as: user)
             if client.deferred.isEmpty, !blocked.contains(clientID: client.id) {
-                locks.withdraw(client)
+                admission.shard?.withdraw(client)
             }
         case .denied(let refusal, let context, let user, let description):
             admin.logRefusal(refusal, context, user: user, client: description)
         case .monitored(let line): operations.monitors.send(line)
         case .stoppedMonitoring: operations.monitors.remove(client)
-        case .chain: locks.beginChain(of: client)
+        case .chain: admission.shard?.beginChain(of: client)
         case .lockedChain(let number): client.chain = RequestChain(number: number)
         case .breakChain:
             client.chain.isBroken = true
             longReads.review(client)
         case .operationEnded:
             blocked.cancel(client)
-            locks.release(client)
+            admission.shard?.release(client)
         }
     }
 }

@@ -21,17 +21,15 @@ final class RequestRunner {
     private let admin: AdminRequests
     private let tracking: KeyTracking
     private let exports: Exports
-    private let locks: LockQueue
     private let fence: PermissionFence
 
     init(
         _ member: MemberState, _ inFlight: InFlightLimit, _ reads: ReadBatcher,
         _ writes: WriteBatcher, _ admission: WriteAdmission, _ pubSub: PubSub, _ watchers: Watchers,
         _ blocked: BlockedClients, _ admin: AdminRequests, _ tracking: KeyTracking,
-        _ exports: Exports, _ locks: LockQueue, _ fence: PermissionFence
+        _ exports: Exports, _ fence: PermissionFence
     ) {
         self.fence = fence
-        self.locks = locks
         self.member = member
         self.inFlight = inFlight
         self.reads = reads
@@ -68,7 +66,8 @@ final class RequestRunner {
     /// Sends the reads that arrived together with a write through the log, so that the write need not wait for them.
     @inline(never)
     private func logGatheredReads(of client: Client) {
-        guard client.deferred.isEmpty, locks.isQuiet, !client.chain.isBroken, !member.isStandby,
+        guard client.deferred.isEmpty, admission.shard?.isQuiet != false, !client.chain.isBroken,
+            !member.isStandby,
             !member.isHalted, fence.isOpen
         else { return }
         var logged: LoggedReads = LoggedReads(at: member.clusterTime)
@@ -130,12 +129,9 @@ final class RequestRunner {
             ticket.redirect()
             return .done
         }
-        if request.route.isRouted, details != nil || request.isTransactionStep,
-            let step = unsafe admission.sessions?.admit(request, details, bytes, ticket)
+        if request.route.isRouted,
+            let step = unsafe admission.shard?.admit(request, details, bytes, ticket)
         {
-            return step
-        }
-        if request.route.isRouted, let step = unsafe locks.admit(request, details, bytes, ticket) {
             return step
         }
         switch request.body {

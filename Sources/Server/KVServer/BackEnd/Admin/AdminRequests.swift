@@ -63,25 +63,25 @@ final class AdminRequests {
         case .nodeID: cluster.identify(ticket)
         case .listMembers: cluster.listMembers(ticket)
         case .canStop(let node):
-            guard let maintenance = member.maintenance, let node = node ?? member.status?.member
+            guard let control = member.control, let node = node ?? member.status?.member
             else { return ticket.refuse(Self.isolated) }
-            maintenance.canStop(node, ticket)
+            control.canStop(node, ticket)
         case .relay(let question, let node):
-            guard let relay = member.relay else { return ticket.refuse(Self.isolated) }
-            relay.ask(question, of: node, ticket)
+            guard let control = member.control else { return ticket.refuse(Self.isolated) }
+            control.ask(question, of: node, ticket)
         case .groups(let request):
-            guard let groups = member.groups else {
+            guard let control = member.control else {
                 return ticket.refuse("ERR this server cannot be sharded")
             }
-            groups.start(request, ticket)
+            control.start(request, ticket)
         case .region(let request):
-            guard let regions = member.regions else {
+            guard let control = member.control else {
                 return ticket.refuse("ERR this server cannot ship its log")
             }
-            regions.start(request, ticket)
+            control.start(request, ticket)
         case .changeMembers(let changes):
             if let groups = member.groups, groups.map != nil {
-                return NodeChange(changes: changes, ticket: ticket).start(groups)
+                return groups.changeNodes(changes, ticket)
             }
             member.node.changeMembers(changes, after: nil) { ClusterRequests.answer($0, ticket) }
         case .transferLeadership(let successor): cluster.transferLeadership(to: successor, ticket)
@@ -105,7 +105,7 @@ final class AdminRequests {
             }
         case .readBackup(let offset, let count):
             guard let groups = member.groups else { return ticket.refuse(ErrorText.noSnapshot) }
-            BackupDownload.read(count, at: offset, from: groups, ticket)
+            groups.readBackup(count, at: offset, ticket)
         case .getConfig(let patterns):
             guard AdminRequest.readsLoggedConfig(patterns) else {
                 return showConfig(patterns, ticket)
@@ -145,12 +145,12 @@ final class AdminRequests {
     }
 
     private func describe(_ sections: InfoSections, for view: ClientView, _ ticket: Ticket) {
-        guard let calls = member.groups?.calls, calls.table?.supportsDatabases == true,
+        guard let groups = member.groups, groups.canSurveyKeyspace,
             sections.all.contains(.keyspace)
         else {
             return describe(sections, with: info, for: view, ticket)
         }
-        KeyspaceSurvey(calls: calls, coversAllGroups: view.seesAllKeys).run { [weak self] lines in
+        groups.surveyKeyspace(ofAllGroups: view.seesAllKeys) { [weak self] lines in
             guard let self, ticket.client.isOpen else { return }
             var info: InfoReport = info
             info.surveyedKeyspace = lines

@@ -9,14 +9,12 @@ internal import Raft
 /// It bypasses the log, so it also works on a standby and without a leader. A member that does not answer is left out.
 final class ClusterSurvey {
     /// nil if the process has no channels to other members.
-    weak var calls: GroupCalls?
+    weak var calls: (any MemberCalls)?
 
     private let member: MemberState
     private let pubSub: PubSub
     private let control: ClientControl
 
-    /// In milliseconds.
-    private static var timeout: UInt64 { 1000 }
     private static var maximumQuestionBytes: Int { 256 << 10 }
 
     init(_ member: MemberState, _ pubSub: PubSub, _ control: ClientControl) {
@@ -121,9 +119,7 @@ final class ClusterSurvey {
         for (index, other) in others.enumerated() {
             guard let calls else { break }
             pending.enter()
-            calls.askAgainIfLost(
-                .clients(question), of: .directory, on: other, timeout: Self.timeout
-            ) {
+            calls.ask(other, .clients(question)) {
                 answers[index] = $0
                 pending.leave()
             }

@@ -31,6 +31,13 @@ package struct GroupHalt {
 }
 
 extension NodeStatus {
+    /// The node of a data group's member, which is the member's address.
+    package func node(of member: MemberID) -> MemberID? {
+        configuration?.members.first { $0.id == member }.flatMap { UInt64($0.address) }.flatMap {
+            MemberID($0)
+        }
+    }
+
     /// The halt of a data group's replica, with the ids of nodes, which are the ones that operators know.
     fileprivate var haltAmongNodes: Halt? { halt?.mapMembers { node(of: $0) ?? $0 } }
 }

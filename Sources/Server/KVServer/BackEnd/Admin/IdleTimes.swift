@@ -19,7 +19,7 @@ private struct IdleReport: Codable {
 /// that look idle, so the result may be too low, but never too high.
 final class IdleTimes {
     /// nil if the process has no channels to other members.
-    weak var calls: GroupCalls?
+    weak var calls: (any MemberCalls)?
 
     private let member: MemberState
     /// Since when the members have recorded every access, as far as this one knows, in monotonic milliseconds.
@@ -46,7 +46,7 @@ final class IdleTimes {
         if !exchange(&members, with: current).allSatisfy(current.contains) { restart() }
     }
 
-    /// Answers ``GroupQuestion/idleTime(key:database:)``. Returns nil if the group does not serve the key.
+    /// Answers ``MemberQuestion/idleTime(_:in:)``. Returns nil if the group does not serve the key.
     func report(on key: DatabaseKey) -> KVReply? {
         ownReport(on: key).map { .bytes(.encoding($0)) }
     }
@@ -108,9 +108,10 @@ final class IdleTimes {
         _ body: @escaping (KVReply?) -> Void
     ) {
         if group == .directory, node == member.status?.member { return body(report(on: key)) }
-        guard let calls else { return body(nil) }
-        NodeProbe(member: member, calls: calls).ask(
-            .idleTime(key: key.name, database: key.database), of: group, on: node, body)
+        guard let calls, member.locate?().first(where: { $0.id == node })?.isDown != true else {
+            return body(nil)
+        }
+        calls.ask(node, .idleTime(key, in: group), completion: body)
     }
 
     /// Some member has applied every acknowledged write, so the one that is furthest ahead knows whether the key exists.

@@ -61,7 +61,7 @@ final class ScriptLimitSettings {
             others.forEach(apply)
             guard member.groups?.map != nil else { return ticket.answerOK() }
             // The definitions that are published have to include this entry.
-            catchUp { [member] in member.groups?.start(.publish(.groups, .ok), ticket) }
+            catchUp { [member] in member.groups?.publishDefinitions(ticket) }
         }
     }
 

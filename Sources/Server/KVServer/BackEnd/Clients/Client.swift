@@ -15,11 +15,12 @@ final class Client {
     var writes = ClientWrites()
     var reserved = ReservedMemory()
     var chain: RequestChain = RequestChain()
-    /// The latest request that the ``SessionGate`` has held.
+    /// The latest request that the ``ShardAdmission`` has held.
     var sessionCheck: (reply: UInt32, state: SessionCheck)?
     /// See ``Notice/subscribesAlso(_:)``.
     var furtherSubscriptions: [[UInt8]] = []
-    var backupDownload: BackupDownload?
+    /// Keeps the download of ``NodeGroups/readBackup(_:at:_:)`` alive.
+    var backupDownload: AnyObject?
     /// The parts of a large command that have arrived from another node.
     var upload: LargeRequest?
     /// The large replies that are being sent to another node.

@@ -15,7 +15,6 @@ final class BlockedClients {
     private let member: MemberState
     private let reads: ReadBatcher
     private let admission: WriteAdmission
-    private let locks: LockQueue
     private let heartbeats: ConsumerHeartbeats
     /// The commands that another group counts as blocked, because it has their first key.
     private var uncounted: Int = 0
@@ -34,9 +33,8 @@ final class BlockedClients {
 
     init(
         _ member: MemberState, _ reads: ReadBatcher, _ admission: WriteAdmission,
-        _ writes: WriteBatcher, _ locks: LockQueue
+        _ writes: WriteBatcher
     ) {
-        self.locks = locks
         self.member = member
         self.reads = reads
         self.admission = admission
@@ -128,7 +126,7 @@ final class BlockedClients {
             return check(blocked, .stale)
         }
         let step =
-            unsafe locks.admit(blocked)
+            unsafe admission.shard?.admit(blocked)
             ?? blocked.bytes.withUnsafeBytes {
                 unsafe admission.propose(
                     blocked.command, blocked.details, $0, blocked.ticket, isBlockingPop: true)
@@ -145,7 +143,7 @@ final class BlockedClients {
         let isOwed: Bool =
             blocked.turn == nil ? client.writes.count == 0 : blocked.stage != .notified
         if isOwed { blocked.ticket.confirm() }
-        if blocked.turn == nil { locks.release(client) }
+        if blocked.turn == nil { admission.shard?.release(client) }
     }
 
     /// Ends a client's wait if its user may no longer run the command. A command that is in the log is still answered.
@@ -364,7 +362,7 @@ final class BlockedClients {
         guard let blocked = commands[client.id] else { return false }
         if case .success(let applied) = result, applied.output.isLocked {
             // The client has no other request, so the command can wait here and keep its position.
-            if client.chain.number != 0 { locks.beginChain(of: client) }
+            if client.chain.number != 0 { admission.shard?.beginChain(of: client) }
             blocked.stage = .woken
             client.schedule()
             return true

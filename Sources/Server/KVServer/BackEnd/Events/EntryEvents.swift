@@ -11,14 +11,14 @@ struct EntryEvents {
     let blocked: BlockedClients
     let tracking: KeyTracking
 
-    /// - Parameter service: Set if other nodes may want the keyspace events.
+    /// - Parameter observer: Set if other nodes may want the keyspace events.
     @inline(__always)
     func distribute(
         from store: borrowing KVStore, at index: LogIndex, _ messages: [News.Message],
-        through service: GroupService?
+        through observer: (any ShardObserver)?
     ) {
         var isInParts: Bool = false
-        var position: KeyEventPositions.Position = KeyEventPositions.Position(
+        var position: KeyEventPosition = KeyEventPosition(
             index: index.rawValue, batch: store.news.announcedParts)
         let hasUnchanged: Bool = store.news.takeHasUnchanged()
         while let all = store.news.takeChanges() {
@@ -29,7 +29,7 @@ struct EntryEvents {
                 tracking.record(changes)
             }
             pubSub.publishKeyEvents(all.bytes)
-            service?.relayKeyEvents(all.bytes, at: position)
+            observer?.relayKeyEvents(all.bytes, at: position)
             position.batch += 1
         }
         if store.news.recordsGroups { blocked.checkGroups(of: store) }
@@ -44,15 +44,15 @@ struct EntryEvents {
         while store.news.takeChanges() != nil {}
         store.news.isWatched = true
         store.news.deliverEarly = { [weak backEnd] messages, store in
-            backEnd?.service?.relay(messages, of: store)
+            backEnd?.observer?.relay(messages, of: store)
             backEnd?.pubSub.publish(messages, isEarly: true)
         }
         store.news.announceEarly = { [weak backEnd] changes, batch in
             guard let backEnd else { return }
             let index: UInt64 = backEnd.member.appliedIndex.next.rawValue
             backEnd.pubSub.publishKeyEvents(changes)
-            backEnd.service?.relayKeyEvents(
-                changes, at: KeyEventPositions.Position(index: index, batch: batch))
+            backEnd.observer?.relayKeyEvents(
+                changes, at: KeyEventPosition(index: index, batch: batch))
         }
         pubSub.publish([])
         watchers.restartHistory()

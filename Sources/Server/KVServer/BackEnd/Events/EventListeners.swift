@@ -8,5 +8,5 @@ final class EventListeners {
 
     init(_ backEnd: BackEnd) { self.backEnd = backEnd }
 
-    var exist: Bool { backEnd.pubSub.wantsKeyEvents || backEnd.service?.relaysKeyEvents == true }
+    var exist: Bool { backEnd.pubSub.wantsKeyEvents || backEnd.observer?.relaysKeyEvents == true }
 }

@@ -20,3 +20,10 @@ struct KeyEvent: Sendable {
         return events
     }
 }
+
+/// The position of a batch of keyspace events in its group's log.
+struct KeyEventPosition {
+    let index: UInt64
+    /// Increases with each batch of one entry's events.
+    var batch: UInt64 = 0
+}

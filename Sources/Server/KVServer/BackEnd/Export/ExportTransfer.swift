@@ -26,7 +26,7 @@ final class ExportTransfer {
         case awaited(LogIndex, attempts: Int, requestedAt: UInt64)
         case ready(LogIndex)
         /// One for each group of a sharded cluster.
-        case cluster(ClusterSnapshot)
+        case cluster(any GroupSnapshots)
     }
 
     /// A member gives a snapshot up if too much changes while it is written.
@@ -52,10 +52,10 @@ final class ExportTransfer {
         member.node.status { [self] in observe($0) }
     }
 
-    func start(withGroupsOf admin: GroupAdmin, in format: RDBExport.Format) {
+    func start(withGroupsOf node: any NodeGroups, in format: RDBExport.Format) {
         isReading = true
         snapshot = .cluster(
-            ClusterSnapshot(admin) { [weak self] result in
+            node.takeSnapshots { [weak self] result in
                 guard let self, !hasEnded else { return }
                 switch result {
                 case .failure(let error): fail(error.message)

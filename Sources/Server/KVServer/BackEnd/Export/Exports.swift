@@ -42,8 +42,8 @@ final class Exports {
             let transfer: ExportTransfer = ExportTransfer(export, ticket, member)
             transfers.append(transfer)
             member.diagnostics.counts.exports += 1
-            if options.coversAllGroups, !options.wantsOnlyFunctions, let admin = member.groups {
-                transfer.start(withGroupsOf: admin, in: options.format)
+            if options.coversAllGroups, !options.wantsOnlyFunctions, let node = member.groups {
+                transfer.start(withGroupsOf: node, in: options.format)
             } else {
                 transfer.start(needsSnapshot: !options.wantsOnlyFunctions)
             }

@@ -5,8 +5,8 @@ internal import Raft
 
 /// Writes the text of `INFO` from the state of the back end's parts. It owns nothing.
 struct InfoReport {
-    /// The result of a ``KeyspaceSurvey`` for this request.
-    var surveyedKeyspace: KeyspaceSurvey.Lines?
+    /// The result of a survey of all groups for this request.
+    var surveyedKeyspace: InfoLines.Fields?
     private let member: MemberState
     private let memory: ClientMemory
     private let inFlight: InFlightLimit
@@ -33,7 +33,7 @@ struct InfoReport {
         let (diagnostics, now): (Diagnostics, UInt64) = (member.diagnostics, member.now)
         diagnostics.trends.leaderless.note(status.leader == nil, at: now)
         guard now >= diagnostics.trends.nextSample,
-            dataLimit.shared?.usage.group ?? .directory == .directory
+            dataLimit.shared?.group ?? .directory == .directory
         else { return }
         diagnostics.trends.nextSample = now + BackEnd.statusMilliseconds / 2
         let used: Int = member.node.inspect { member.usedMemory($0) }
@@ -154,18 +154,18 @@ struct InfoReport {
         ]
     }
 
-    /// The figures without a ``KeyspaceSurvey``.
+    /// The figures without a survey of all groups.
     private func keyspaceLines(_ store: borrowing KVStore, _ view: ClientView)
-        -> KeyspaceSurvey.Lines
+        -> InfoLines.Fields
     {
         guard let led = member.groups?.ledDatabases else {
             return GroupKeyspace(of: store, at: member.clusterTime).infoLines
         }
-        let own: KeyspaceSurvey.Lines =
+        let own: InfoLines.Fields =
             led.map {
                 ("db\($0.database)", "keys=\($0.keys),expires=\($0.keysWithDeadline),avg_ttl=0")
             }
-        return view.seesAllKeys ? own + KeyspaceSurvey.incomplete : own
+        return view.seesAllKeys ? own + GroupKeyspace.incomplete : own
     }
 
     private func raftLines(clusterTime: ClusterTime) -> [(name: String, value: String)] {
@@ -200,7 +200,7 @@ struct InfoReport {
                 "\(status.machineVersions.lowerBound)-\(status.machineVersions.upperBound)"
             ),
             ("raft_halted", String(halts.count)),
-            ("raft_starting", member.maintenance?.startupProblem ?? ""),
+            ("raft_starting", member.control?.startupProblem ?? ""),
         ]
         return lines + health.infoLines(indexes) + halts.flatMap(\.infoLines)
     }

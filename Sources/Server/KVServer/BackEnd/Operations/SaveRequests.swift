@@ -109,25 +109,10 @@ final class SaveRequests {
 
     /// `SAVE`, or without a ticket `BGSAVE`. The node's replicas of data groups come first, so that ``lastSave`` covers them.
     func saveNode(_ ticket: Ticket?) {
-        guard let groups = member.groups, let table = groups.calls.table else {
-            return begin(ticket)
-        }
+        guard let groups = member.groups, groups.canSaveReplicas else { return begin(ticket) }
         guard ticket != nil || nodeSaveCount == 0 else { return isNodeSaveQueued = true }
         nodeSaveCount += 1
-        var failed: GroupNumber?
-        let all: Countdown = Countdown { [weak self] in self?.finishNodeSave(ticket, failed: failed)
-        }
-        for group in table.map.groups where group.leader != nil {
-            guard let replica = group.replica(on: table.node), replica.state == .created,
-                !replica.isLearner
-            else { continue }
-            all.enter()
-            groups.calls.ask(.saveCurrent, of: group.id, on: table.node, timeout: 86_400_000) {
-                if $0 == nil { failed = group.id }
-                all.leave()
-            }
-        }
-        all.leave()
+        groups.saveReplicas { [weak self] in self?.finishNodeSave(ticket, failed: $0) }
     }
 
     /// Saves a snapshot that has every acknowledged write, and says whether that has succeeded.

@@ -9,7 +9,7 @@ internal import Raft
 /// - A member that has applied a change starts no write and answers no read until its front ends have checked them again.
 final class PermissionFence {
     /// nil if the process has no channels to other members.
-    weak var calls: GroupCalls? { didSet { lease.isEnabled = calls != nil } }
+    weak var calls: (any MemberCalls)? { didSet { lease.isEnabled = calls != nil } }
 
     private let member: MemberState
     private let clients: ClientTable
@@ -114,9 +114,7 @@ final class PermissionFence {
         for other in member.status?.configuration?.members ?? []
         where other.id != member.status?.member {
             pending.enter()
-            calls?.askAgainIfLost(
-                .applied(index.rawValue), of: .directory, on: other.id, timeout: 1000
-            ) {
+            calls?.ask(other.id, .applied(index)) {
                 if $0 != .ok { hasSilentMember = true }
                 pending.leave()
             }

@@ -10,7 +10,7 @@ internal import Raft
 final class SubscriberReporter {
     let log: SubscriberLog
     /// Set in a data group, which copies the directory's counts instead of reporting its own.
-    var mirror: SubscriberMirror?
+    var mirror: (any SubscriberSource)?
     /// When ``resume()`` has work, in milliseconds.
     private(set) var nextCheck: UInt64 = .max
 

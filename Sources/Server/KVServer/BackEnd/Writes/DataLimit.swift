@@ -16,7 +16,7 @@ final class DataLimit {
 
     var keys: KeyLimit
     /// Set in a sharded cluster, where the nodes' memory decides instead of the logged limits.
-    var shared: ReplicaMemory?
+    var shared: (any SharedMemory)?
 
     private let member: MemberState
     private let writes: WriteBatcher
@@ -188,7 +188,7 @@ final class DataLimit {
     {
         guard status.role == .leader, let members = status.configuration?.members else { return [] }
         let absent: [FollowerStatus] = status.followers.filter {
-            shared?.usage.group ?? .directory != .directory
+            shared?.group ?? .directory != .directory
                 && $0.isAbsent(after: member.options.process.downAfter)
         }
         return limits.members.filter { id in

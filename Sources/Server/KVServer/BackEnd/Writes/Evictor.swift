@@ -9,8 +9,8 @@ internal import Raft
 final class Evictor {
     /// True if the latest eviction was not committed, for example because there is no leader.
     private(set) var hasFailed = false
-    /// Set in a sharded cluster, where the ``NodeEvictor`` chooses among the keys of all groups instead.
-    var requests: RoomRequests?
+    /// Set in a sharded cluster, where the `NodeEvictor` chooses among the keys of all groups instead.
+    var requests: (any SharedEviction)?
 
     private let member: MemberState
     private let dataLimit: DataLimit

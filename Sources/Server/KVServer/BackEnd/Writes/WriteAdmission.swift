@@ -8,10 +8,8 @@ internal import Raft
 /// A command's reply is created when the log is applied, whether or not its client reads it. So the memory for the reply is
 /// estimated and reserved before the command is proposed.
 final class WriteAdmission {
-    /// nil unless the back end belongs to a data group.
-    var definitions: DefinitionSync?
     /// nil unless the back end can serve slots.
-    var sessions: SessionGate?
+    var shard: (any ShardAdmission)?
     private let member: MemberState
     private let memory: ClientMemory
     private let inFlight: InFlightLimit
@@ -54,8 +52,9 @@ final class WriteAdmission {
         guard !client.reserved.isWaiting, inFlight.admits(client) else { return .wait }
         if writes.longCommands > 0, mustWaitForLongCommands(bytes.count, client) { return .wait }
         // In the log, a group that has yet to follow the directory's version would misread a short cursor.
-        if command.readConsistency != nil, definitions != nil, client.writes.count > 0,
-            !member.view.supports(StoreFeature.shortCursors.version), command.id.name == "scan"
+        if command.readConsistency != nil, client.writes.count > 0,
+            !member.view.supports(StoreFeature.shortCursors.version), command.id.name == "scan",
+            shard?.isDataGroup == true
         {
             return .wait
         }
@@ -173,7 +172,7 @@ final class WriteAdmission {
         let client = ticket.client
         let arguments = unsafe UnsafeRawBufferPointer(rebasing: bytes[LogCommand.headerBytes...])
         if command.hasScripts {
-            if let step = unsafe definitions?.prepare(command.id, bytes, for: ticket) {
+            if let step = unsafe shard?.prepareScripts(of: command.id, bytes, for: ticket) {
                 return step
             }
             reservation.scriptTime = member.node.inspect {

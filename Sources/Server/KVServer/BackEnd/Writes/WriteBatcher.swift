@@ -267,10 +267,8 @@ final class WriteBatcher {
             ticket.client.scheduleIfWaiting()
             switch result {
             case .success(let session):
-                if case .close = operation, let calls = member.groups?.calls {
-                    return SessionDirectory.announceClose(of: session, calls) {
-                        ticket.send(.output(.ok))
-                    }
+                if case .close = operation, let groups = member.groups {
+                    return groups.announceClose(of: session) { ticket.send(.output(.ok)) }
                 }
                 let opens = if case .open = operation { true } else { false }
                 ticket.send(.output(opens ? .integer(Int64(bitPattern: session.rawValue)) : .ok))

@@ -31,7 +31,8 @@ final class BackupDownload {
     static func read(_ count: Int, at offset: Int, from admin: GroupAdmin, _ ticket: Ticket) {
         let client: Client = ticket.client
         if offset == 0 { client.backupDownload = BackupDownload(admin, for: client) }
-        guard let download = client.backupDownload, download.sentBytes == offset else {
+        guard let download = client.backupDownload as? BackupDownload, download.sentBytes == offset
+        else {
             return ticket.refuse(lost)
         }
         download.request = (count, ticket)

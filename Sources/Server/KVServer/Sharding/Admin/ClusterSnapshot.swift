@@ -7,7 +7,7 @@ internal import Raft
 /// Takes the snapshots of all groups at one point in time for a download, and reads them from their nodes.
 ///
 /// It keeps moves paused for as long as it exists, because the replicas keep such snapshots only during a pause.
-final class ClusterSnapshot {
+final class ClusterSnapshot: GroupSnapshots {
     private typealias Part = BackupCoordinator.Snapshot
 
     private let admin: GroupAdmin
@@ -30,7 +30,6 @@ final class ClusterSnapshot {
         retry(after: Self.moving)
     }
 
-    /// - Parameter completion: Gets fewer bytes only at the end, and nil if the snapshot cannot be read.
     func read(
         _ range: Range<Int>, ofSnapshot position: Int, completion: @escaping ([UInt8]?) -> Void
     ) {

@@ -4,7 +4,7 @@ internal import KVStateMachine
 internal import Raft
 
 /// Owns the commands that one replica's thread has sent to groups, until they are answered or time out.
-final class GroupCalls {
+final class GroupCalls: MemberCalls {
     /// The latest table; nil until the cluster is sharded.
     var table: RoutingTable?
     private let caller: GroupNumber
@@ -79,6 +79,18 @@ final class GroupCalls {
                 question, of: group, on: node, timeout: deadline - member.now,
                 completion: completion)
         }
+    }
+
+    func ask(_ node: MemberID, _ question: MemberQuestion, completion: @escaping (KVReply?) -> Void)
+    {
+        let (sent, group): (GroupQuestion, GroupNumber) =
+            switch question {
+            case .clients(let question): (.clients(question), .directory)
+            case .applied(let index): (.applied(index.rawValue), .directory)
+            case .idleTime(let key, let group):
+                (.idleTime(key: key.name, database: key.database), group)
+            }
+        askAgainIfLost(sent, of: group, on: node, timeout: 1000, completion: completion)
     }
 
     /// Sends one replica a message that has no answer, and may be lost.
@@ -183,20 +195,5 @@ final class RecentChanges {
             changes[index].until = member.now + 200
         }
         return true
-    }
-}
-
-/// Calls a closure when several calls have ended. Its creator has entered already, and leaves after the last call is made.
-final class Countdown {
-    private var count: Int = 1
-    private let body: () -> Void
-
-    init(_ body: @escaping () -> Void) { self.body = body }
-
-    func enter() { count += 1 }
-
-    func leave() {
-        count -= 1
-        if count == 0 { body() }
     }
 }

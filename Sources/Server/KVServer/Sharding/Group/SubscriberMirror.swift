@@ -7,7 +7,7 @@ internal import Synchronization
 /// Copies the directory's subscriber counts into a data group's log, ahead of a command that can read them.
 ///
 /// So subscribing costs nothing in a group that runs no scripts and no transactions across groups.
-final class SubscriberMirror {
+final class SubscriberMirror: SubscriberSource {
     private let log: SubscriberLog
     private let switchboard: Switchboard
 
@@ -16,7 +16,6 @@ final class SubscriberMirror {
         self.switchboard = switchboard
     }
 
-    /// The table of this node's member of the directory.
     var source: SubscriberTable { switchboard.subscribers.withLock { $0 } }
 
     func update() {

@@ -5,12 +5,10 @@ internal import Raft
 internal import Synchronization
 
 /// Records one replica's size in its node's ledger, and knows how full the nodes of its group are.
-final class ReplicaMemory {
-    /// The levels of the group's fullest nodes; nil if no node has such a limit.
+final class ReplicaMemory: SharedMemory {
     private(set) var data: MemoryLevel?
     private(set) var keys: MemoryLevel?
     private(set) var usage: ReplicaUsage
-    /// The bytes that the replica's commands in flight may add.
     var growth: Int = 0 { didSet { shareGrowth() } }
     /// The part of the node's sum that is from this replica.
     private var sharedGrowth: Int = 0
@@ -32,7 +30,8 @@ final class ReplicaMemory {
         (self.member, self.node) = (member, node)
     }
 
-    /// The size to which the group can grow now; nil if there is no limit.
+    var group: GroupNumber { usage.group }
+
     var datasetLimit: Int? {
         guard let data else { return nil }
         let size: Int = max(usage.size.data, node.read { $0.newestSize(of: usage.group).data })

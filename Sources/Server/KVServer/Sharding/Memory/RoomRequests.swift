@@ -4,7 +4,7 @@ internal import KVStateMachine
 internal import Raft
 
 /// Asks the ``NodeEvictor`` to make room for one replica's writes, and decides how long they wait for it.
-final class RoomRequests {
+final class RoomRequests: SharedEviction {
     private let group: GroupNumber
     private let member: MemberState
     private let inFlight: InFlightLimit

@@ -55,7 +55,7 @@ struct KeyEventRelay {
         at now: UInt64
     ) {
         var events: [KeyEvent] = events
-        let position: KeyEventPositions.Position? = KeyEventPositions.take(from: &events)
+        let position: KeyEventPosition? = KeyEventPositions.take(from: &events)
         if isLed {
             for event in events where MoveMarker(event) == nil {
                 Self.publish(event, to: pubSub, forwarding: false)

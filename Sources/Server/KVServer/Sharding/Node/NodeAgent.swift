@@ -13,7 +13,7 @@ final class NodeAgent {
     private unowned let services: any NodeServices
     private let backEnd: BackEnd
     private let options: NodeOptions
-    private let admin: GroupAdmin
+    let admin: GroupAdmin
     let regions: RegionService
     let maintenance: Maintenance
     let relay: MemberRelay
@@ -76,10 +76,8 @@ final class NodeAgent {
         maintenance = Maintenance(backEnd, admin)
         relay = MemberRelay(
             NodeProbe(member: backEnd.member, calls: service.calls), backEnd.admin.control)
-        (backEnd.member.maintenance, backEnd.member.relay) = (maintenance, relay)
-        backEnd.member.regions = regions
         backEnd.member.groups = admin
-        backEnd.agent = self
+        backEnd.member.control = self
         (backEnd.admin.survey.calls, backEnd.fence.calls) = (service.calls, service.calls)
         backEnd.admin.idleTimes.calls = service.calls
         replicas.onChange = { [weak self] in self?.nextReview = 0 }
@@ -145,7 +143,6 @@ final class NodeAgent {
 
     // MARK: Following the directory
 
-    /// Observes the directory of a sharded cluster after every entry, before its outcomes are reported.
     func applied(_ store: borrowing KVStore, at index: LogIndex, isNext: Bool) {
         // A member that rebuilds its state applies old entries again.
         guard index >= mapIndex else { return }

@@ -3,14 +3,6 @@
 import KVStateMachine
 import Raft
 
-/// Which commands of a connection to the proxy port take effect in the order in which they were sent.
-package enum ProxyOrder: String, CaseIterable, Sendable {
-    /// All of them.
-    case connection
-    /// Those that have a key in common.
-    case key
-}
-
 /// Chooses the queued requests of a connection that need fewer round trips as a pipeline than one by one, and limits
 /// their number.
 struct PipelinePlanner {

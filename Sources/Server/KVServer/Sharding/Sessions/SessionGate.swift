@@ -3,12 +3,6 @@
 internal import KVStateMachine
 internal import Raft
 
-/// How far the validation of a client's next request has come.
-enum SessionCheck {
-    case pending, passed
-    case failed(String)
-}
-
 /// Holds a session's first write to a group until the directory has confirmed the session, and renews it in the background afterwards.
 ///
 /// `NOSESSION` promises that no attempt of a write is ever executed. So for a session that has existed, only the store gives

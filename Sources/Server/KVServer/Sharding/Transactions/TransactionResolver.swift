@@ -3,22 +3,6 @@
 import KVStateMachine
 import Raft
 
-/// What one replica knows about its group's transactions across groups.
-package struct TransactionStatistics: Codable, Equatable, Sendable {
-    /// Those that hold locks in the group, or whose decision it still keeps.
-    package var openCount: Int = 0
-    package var oldestMilliseconds: Int64 = 0
-    package var lockedKeyCount: Int = 0
-    /// The requests that wait for locks at this replica.
-    package var waitingCount: Int = 0
-    // Since the replica started: the requests that have waited, those that gave up, and the transactions that it has resolved.
-    package var waitCount: UInt64 = 0
-    package var timeoutCount: UInt64 = 0
-    package var resolvedCount: UInt64 = 0
-
-    package init() {}
-}
-
 /// Ends the transactions that their coordinators have left open, while this member leads its group.
 ///
 /// It decides nothing: a lock is released only after the home's log has aborted the transaction.
@@ -55,8 +39,8 @@ final class TransactionResolver {
     /// A call to a node that has died takes long to fail, so the next attempt does not wait for that.
     private static var retryMilliseconds: UInt64 { 300 }
 
-    init(_ backEnd: BackEnd, _ calls: GroupCalls) {
-        (member, writes, locks, self.calls) = (backEnd.member, backEnd.writes, backEnd.locks, calls)
+    init(_ backEnd: BackEnd, _ locks: LockQueue, _ calls: GroupCalls) {
+        (member, writes, self.locks, self.calls) = (backEnd.member, backEnd.writes, locks, calls)
     }
 
     var statistics: TransactionStatistics {

@@ -3,23 +3,6 @@
 internal import KVStateMachine
 internal import Raft
 
-/// How full one node is.
-struct MemoryLevel: Equatable, Sendable {
-    let node: MemberID
-    let kind: MemoryKind
-    let limit: Int
-    let used: Int
-
-    /// Negative above the limit.
-    var free: Int { limit - used }
-
-    /// What an eviction frees beyond the need, so that many writes share it.
-    var margin: Int { min(limit / (kind == .data ? 20 : 32), 1 << 20) }
-
-    /// What has to be evicted for a write; 0 if it fits with half of the margin to spare.
-    func shortage(for bytes: Int) -> Int { free - bytes >= margin / 2 ? 0 : bytes + margin - free }
-}
-
 /// What one node knows about the memory of all nodes. Nothing of it is logged, and what another node has said expires.
 struct MemoryLedger {
     private struct Node {

@@ -13,6 +13,7 @@ final class GroupResponder {
     private let group: GroupNumber
     private let backEnd: BackEnd
     private let member: MemberState
+    private let admission: GroupAdmission
     private unowned let calls: GroupCalls
     private let switchboard: Switchboard
     private let shipments: ShipmentSource
@@ -23,9 +24,12 @@ final class GroupResponder {
     /// The time after which the asking node no longer waits for an answer, in milliseconds.
     private static var timeout: UInt64 { GroupCalls.timeout }
 
-    init(_ group: GroupNumber, _ backEnd: BackEnd, _ calls: GroupCalls, _ switchboard: Switchboard)
-    {
+    init(
+        _ group: GroupNumber, _ backEnd: BackEnd, _ admission: GroupAdmission, _ calls: GroupCalls,
+        _ switchboard: Switchboard
+    ) {
         (self.group, self.backEnd, member) = (group, backEnd, backEnd.member)
+        self.admission = admission
         self.calls = calls
         self.switchboard = switchboard
         sessions = SessionDirectory(backEnd.member)
@@ -43,7 +47,7 @@ final class GroupResponder {
         case .abandon(let time, let nonce):
             backEnd.service?.resolver.abandon(TransactionID(time: time, nonce: nonce))
         case .drain:
-            backEnd.locks.drainsUntil = member.now + LockQueue.drainMilliseconds
+            admission.locks.drainsUntil = member.now + LockQueue.drainMilliseconds
             awaitDrain(answer)
         case .save:
             member.node.takeSnapshot()
@@ -51,7 +55,7 @@ final class GroupResponder {
         case .eviction(let question): backEnd.service?.victims.answer(question, id)
         case .session(let id, let isFirstUse):
             sessions.renew(SessionID(id), isFirstUse: isFirstUse, answer)
-        case .sessionClosed(let id): backEnd.admission.sessions?.close(SessionID(id), answer)
+        case .sessionClosed(let id): admission.sessions.close(SessionID(id), answer)
         case .keyspace: GroupKeyspace.measure(backEnd, answer)
         case .saveCurrent: backEnd.saves.saveCurrent { answer($0 ? .ok : nil) }
         case .denied(let user, let refusal): backEnd.logScriptRefusal(refusal, of: user)
@@ -72,12 +76,12 @@ final class GroupResponder {
                 answer(nil)
             }
         case .reach(let nodes): NodeProbe(member: member, calls: calls).reach(nodes, answer)
-        case .relayed(let question): member.relay?.answer(question, answer)
+        case .relayed(let question): backEnd.agent?.relay.answer(question, answer)
         case .idleTime(let key, let database):
             answer(backEnd.admin.idleTimes.report(on: DatabaseKey(key, in: database)))
-        case .region(let change): member.regions?.lead(change, answer)
+        case .region(let change): backEnd.agent?.regions.lead(change, answer)
         case .regionCheck(let request):
-            answer(member.regions?.checker.check(request).map { .bytes(.encoding($0)) })
+            answer(backEnd.agent?.regions.checker.check(request).map { .bytes(.encoding($0)) })
         case .standby(let order):
             guard backEnd.hasCaughtUp, member.view.isLeader,
                 let follower = backEnd.service?.follower
@@ -96,11 +100,11 @@ final class GroupResponder {
     }
 
     /// Passes an entry's changes on to the nodes whose clients listen to keyspace notifications.
-    func relayKeyEvents(_ changes: [UInt8], at position: KeyEventPositions.Position) {
+    func relayKeyEvents(_ changes: [UInt8], at position: KeyEventPosition) {
         if group != .directory { relay(markers(for: position) + KeyEvent.all(in: changes)) }
     }
 
-    private func markers(for position: KeyEventPositions.Position) -> [KeyEvent] {
+    private func markers(for position: KeyEventPosition) -> [KeyEvent] {
         switchboard.machineVersion.withLock { $0 } >= StoreFeature.steadyTTLs.version
             ? [KeyEventPositions.marker(for: position)] : []
     }
@@ -195,7 +199,7 @@ final class GroupResponder {
     }
 
     private func awaitDrain(_ answer: @escaping Answer) {
-        guard !backEnd.locks.isDrained, member.now < backEnd.locks.drainsUntil else {
+        guard !admission.locks.isDrained, member.now < admission.locks.drainsUntil else {
             return answer(.ok)
         }
         calls.after(milliseconds: 1) { [weak self] in self?.awaitDrain(answer) }
@@ -210,7 +214,7 @@ final class GroupResponder {
             guard let self, reply == .ok else { return answer(nil) }
             // Refuse while a lock exists. The home's snapshot could include the transaction, and this one would lack
             // its commit.
-            guard backEnd.locks.table?.locks.isEmpty != false else { return answer(nil) }
+            guard admission.locks.table?.locks.isEmpty != false else { return answer(nil) }
             member.node.takeSnapshot()
             awaitSnapshot(from: member.appliedIndex, until: deadline, answer)
         }

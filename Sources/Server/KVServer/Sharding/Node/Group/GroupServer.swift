@@ -57,8 +57,6 @@ package final class GroupServer {
         self.launch = launch
         backEnd = BackEnd(
             launch.options, node: node, frontEnds: 0, counter: ConnectionCounter(), now: now)
-        backEnd.admission.definitions = DefinitionSync(
-            backEnd.member, backEnd.writes, launch.switchboard)
         backEnd.subscribers.mirror = SubscriberMirror(backEnd.subscribers.log, launch.switchboard)
         service = GroupService(
             launch.name.group, backEnd, launch.switchboard, seed: launch.seed, wake: wake)

@@ -1,19 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import KVStateMachine
-package import Raft
+internal import Raft
 internal import Synchronization
 
 /// Connects the back end of one local replica to the rest of a sharded cluster, and owns its links.
 ///
 /// The directory has one too: it serves the slots that have not moved out yet, and takes the changes of the map.
-final class GroupService {
+final class GroupService: ShardObserver {
     let group: GroupNumber
     let calls: GroupCalls
     let responder: GroupResponder
     private let backEnd: BackEnd
     private let switchboard: Switchboard
     private let inbox: Inbox<GroupMessage>
+    private let admission: GroupAdmission
     private let mover: SlotMover
     let resolver: TransactionResolver
     let follower: LogFollower
@@ -53,13 +54,14 @@ final class GroupService {
         inbox = Inbox(wake: wake)
         calls = GroupCalls(from: group, backEnd.member, switchboard, seed: seed)
         mover = SlotMover(group, backEnd, calls)
-        resolver = TransactionResolver(backEnd, calls)
+        admission = GroupAdmission(group, backEnd, calls, switchboard)
+        resolver = TransactionResolver(backEnd, admission.locks, calls)
         follower = LogFollower(group, backEnd.member, calls)
         retainer = LogRetainer(group, backEnd.member, calls, switchboard, follower.steps)
-        backEnd.locks.lastChain = seed
+        admission.locks.lastChain = seed
         steward = GroupSteward(group, backEnd, calls, switchboard)
         report = GroupReport(group: group)
-        responder = GroupResponder(group, backEnd, calls, switchboard)
+        responder = GroupResponder(group, backEnd, admission, calls, switchboard)
         gate = ReplyGate(switchboard)
         memory = ReplicaMemory(group, backEnd.member, switchboard.memory)
         victims = VictimChooser(group, backEnd, switchboard, seed: seed)
@@ -68,8 +70,8 @@ final class GroupService {
             // A restarted replica needs the directory's time before it has a leader.
             nextCheck = 0
         }
-        backEnd.service = self
-        backEnd.admission.sessions = SessionGate(backEnd.member, backEnd.writes, calls)
+        backEnd.observer = self
+        backEnd.admission.shard = admission
         switchboard.register(inbox, for: group)
     }
 
@@ -85,7 +87,7 @@ final class GroupService {
         let next: UInt64 = min(
             nextCheck, calls.nextTimeout, min(mover.nextCheck, resolver.nextCheck),
             follower.nextCheck, gate.nextCheck,
-            backEnd.admission.definitions?.nextCheck ?? .max)
+            admission.definitions?.nextCheck ?? .max)
         return next == .max ? nil : MonotonicTime(nanoseconds: next * 1_000_000)
     }
 
@@ -113,7 +115,7 @@ final class GroupService {
     func resume() {
         let now: UInt64 = backEnd.member.now
         if now >= calls.nextTimeout { calls.expire() }
-        if follower.nextCheck != .max { follower.resume { backEnd.member.regions?.stepEnded() } }
+        if follower.nextCheck != .max { follower.resume { backEnd.agent?.regions.stepEnded() } }
         if now >= mover.nextCheck { mover.advance() }
         // Do not resolve during a barrier, or the backup could have a step without its cause in another group.
         if now >= resolver.nextCheck {
@@ -121,7 +123,7 @@ final class GroupService {
                 mayAct: backEnd.view.isLeader && backEnd.hasCaughtUp && isListed && !gate.isClosed
                     && !backEnd.member.isStandby)
         }
-        backEnd.admission.definitions?.resume()
+        admission.definitions?.resume()
         guard now >= nextCheck else { return }
         nextCheck = .max
         backEnd.refreshStatus()
@@ -185,7 +187,7 @@ final class GroupService {
             calls.fail(to: node)
         case .table(let table):
             calls.table = table
-            backEnd.locks.routing = table
+            admission.locks.routing = table
             victims.times.origin = table.map.group(group).flatMap {
                 $0.createdAt > 0 ? $0.createdAt : nil
             }
@@ -281,21 +283,20 @@ final class GroupService {
 
     // MARK: Observing the replica
 
-    /// Drops what refers to the previous state. The new one may not be sharded yet.
+    /// The new state may not be sharded yet.
     func stateWasReplaced() {
         mover.discard()
-        backEnd.locks.table = nil
+        admission.locks.table = nil
     }
 
-    /// Observes a sharded store after every entry, and after a snapshot is installed.
     func applied(_ store: borrowing KVStore, isNext: Bool, _ messages: [News.Message]) {
-        if backEnd.locks.table == nil || store.shardChanges.slots != slotChanges {
+        if admission.locks.table == nil || store.shardChanges.slots != slotChanges {
             slotChanges = store.shardChanges.slots
-            backEnd.locks.table = store.transactions
+            admission.locks.table = store.transactions
             backEnd.blocked.haveSlotsChanged = true
             let wasClosed: Bool = gate.isClosed
             gate.observe(store.slots?.barrier)
-            if wasClosed, !gate.isClosed { backEnd.locks.drainsUntil = 0 }
+            if wasClosed, !gate.isClosed { admission.locks.drainsUntil = 0 }
             let release: UInt64 = store.slots?.lastRelease ?? 0
             // Another group changes those keys from now on.
             if release != backEnd.watchers.lastRelease { backEnd.tracking.flushAll() }
@@ -316,7 +317,7 @@ final class GroupService {
     }
 
     /// Keyspace notifications show a write as its reply does, so they wait for a backup too.
-    func relayKeyEvents(_ changes: [UInt8], at position: KeyEventPositions.Position) {
+    func relayKeyEvents(_ changes: [UInt8], at position: KeyEventPosition) {
         guard gate.isClosed else { return responder.relayKeyEvents(changes, at: position) }
         gate.postpone { [responder] in responder.relayKeyEvents(changes, at: position) }
     }
@@ -371,7 +372,7 @@ final class GroupService {
         report.readTimes = backEnd.member.node.readTimes
         switchboard.publish(report)
         if hasChanged { switchboard.agent.add(.replicaChanged) }
-        backEnd.member.regions?.observe()
+        backEnd.agent?.regions.observe()
         retainer.observe(status, hasCaughtUp: backEnd.hasCaughtUp)
         backEnd.writes.stamper.isLogHeld = !status.retention.activeHolds.isEmpty
         let isWaiting: Bool = backEnd.saves.isWaiting || awaitsLimit
@@ -385,15 +386,6 @@ final class GroupService {
         // A member without followers has no heartbeats to wake it.
         if isBusy || status.voters.count == 1 {
             nextCheck = backEnd.member.now + (isBusy ? 50 : 500)
-        }
-    }
-}
-
-extension NodeStatus {
-    /// The node of a data group's member, which is the member's address.
-    package func node(of member: MemberID) -> MemberID? {
-        configuration?.members.first { $0.id == member }.flatMap { UInt64($0.address) }.flatMap {
-            MemberID($0)
         }
     }
 }

@@ -3,16 +3,6 @@
 internal import KVStateMachine
 internal import Raft
 
-/// The sizes of the steps in which slots move.
-package struct MoveLimits: Sendable {
-    /// The keys and bytes of one move, unless a single slot has more. They bound the pauses at the handover.
-    package var keyCount: Int = 8192
-    package var byteCount: Int = 8 << 20
-    package var chunkBytes: Int = 256 << 10
-
-    package init() {}
-}
-
 /// Owns the chunks of one move on their way to the target, and decides when the copy is close enough to freeze.
 final class SlotCopy {
     /// What the source has to do next.

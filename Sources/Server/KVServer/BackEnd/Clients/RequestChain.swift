@@ -14,3 +14,9 @@ struct RequestChain {
     /// True if its requests run under the lock of their pipeline.
     var isLocked: Bool { PipelineLock.isNeeded(byChain: number) }
 }
+
+/// How far the validation of the session of a client's next request has come.
+enum SessionCheck {
+    case pending, passed
+    case failed(String)
+}

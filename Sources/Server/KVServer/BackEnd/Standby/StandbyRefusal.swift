@@ -16,14 +16,14 @@ extension Request {
             if case .other(.inquiry(let shared)) = details, case .users = shared.inquiry {
                 return nil
             }
-            let hasStopped: Bool = member.regions?.record?.phase == .superseded
+            let hasStopped: Bool = member.control?.regionRecord?.phase == .superseded
             if hasStopped, case .other(.watchChanges) = details { return ErrorText.standbyRead }
             return needsCurrentState(details) ? ErrorText.standbyWrite : nil
         }
         if needsCurrentState(details) {
             return isRead ? ErrorText.standbyRead : ErrorText.standbyWrite
         }
-        return member.regions?.record?.hasData == false ? ErrorText.standbyIsEmpty : nil
+        return member.control?.regionRecord?.hasData == false ? ErrorText.standbyIsEmpty : nil
     }
 }
 

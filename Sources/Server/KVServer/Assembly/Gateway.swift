@@ -84,7 +84,7 @@ package final class Gateway {
     package var groupCounters: ReplicaCounters { agent?.switchboard.counters ?? ReplicaCounters() }
 
     /// The groups whose local replicas have yet to catch up after the start of this process.
-    package var startingGroups: [GroupNumber] { backEnd.member.groups?.startingGroups ?? [] }
+    package var startingGroups: [GroupNumber] { agent?.admin.startingGroups ?? [] }
 
     /// True while a serving node has yet to build indexes that it had before its start.
     package var awaitsIndexes: Bool {

@@ -38,3 +38,19 @@ package struct GroupReport: Sendable {
     package var writeTimes: DurationHistogram = DurationHistogram()
     package var readTimes: DurationHistogram = DurationHistogram()
 }
+
+/// What one replica knows about its group's transactions across groups.
+package struct TransactionStatistics: Codable, Equatable, Sendable {
+    /// Those that hold locks in the group, or whose decision it still keeps.
+    package var openCount: Int = 0
+    package var oldestMilliseconds: Int64 = 0
+    package var lockedKeyCount: Int = 0
+    /// The requests that wait for locks at this replica.
+    package var waitingCount: Int = 0
+    // Since the replica started: the requests that have waited, those that gave up, and the transactions that it has resolved.
+    package var waitCount: UInt64 = 0
+    package var timeoutCount: UInt64 = 0
+    package var resolvedCount: UInt64 = 0
+
+    package init() {}
+}
