@@ -63,7 +63,7 @@ extension Connection {
             .other, .other(request), from: start, .batched, ownedBytes: ownedBytes)
         if transaction.isCapturingReply { expect(number, .insertIntoTransaction) }
         // The back end cannot hold back the commands for other groups.
-        router?.hasDirectoryCommand = true
+        routing?.hasDirectoryCommand = true
         return .done
     }
 }

@@ -33,7 +33,7 @@ final class Connection {
     var redirection: Redirection = .none
     var exportOptions: ExportOptions = ExportOptions()
     /// nil unless the cluster is sharded.
-    var router: ConnectionRouter?
+    var routing: (any ConnectionRouting)?
     /// nil unless the connection waits for its client to read, or has input that was read ahead.
     @safe @exclusivity(unchecked) var overflow: ConnectionOverflow?
     /// nil unless the connection has, or waits for, one of the ``LargeTurns``.
@@ -153,10 +153,7 @@ final class Connection {
         }
         let request = Request(
             reply: number, version: version, bytes: start..<end, body: body, ownedBytes: ownedBytes)
-        if let router, router.next.target != .directory {
-            route(request, details, through: router)
-            return number
-        }
+        if let routing, routing.take(request, details) { return number }
         input.queued.add(request.byteCount, to: context.outbox.sequence)
         if let details {
             context.outbox.send(.request(slot: id.index, request, details))
@@ -164,33 +161,6 @@ final class Connection {
             context.outbox.send(request, slot: id.index)
         }
         return number
-    }
-
-    /// Sends a request to a group. A short one also stays in the outbox's payload, where the slow log finds it.
-    @inline(never)
-    private func route(
-        _ request: Request, _ details: RequestDetails?, through router: ConnectionRouter
-    ) {
-        if case .definitions(let scope) = router.next.target {
-            router.next.target = .directory
-            expect(request.reply, .publish(scope))
-            guard let details else { return context.outbox.send(request, slot: id.index) }
-            return context.outbox.send(.request(slot: id.index, request, details))
-        }
-        if details == nil, request.bytes.count <= RequestHistory.longestRequest,
-            unsafe context.outbox.payload.bytes.withUnsafeBytes({
-                unsafe router.follow(
-                    with: request, UnsafeRawBufferPointer(rebasing: $0[request.bytes]))
-            })
-        {
-            return
-        }
-        let isLong: Bool = request.bytes.count > RequestHistory.longestRequest
-        let bytes: [UInt8] =
-            isLong
-            ? context.outbox.removePayload(from: request.bytes.lowerBound)
-            : Array(context.outbox.payload.bytes[request.bytes])
-        router.send(request, details, bytes)
     }
 
     /// Has the back end send a reply again, once the change of definitions that it confirms has spread.
@@ -217,11 +187,11 @@ final class Connection {
 
     func notify(_ notice: Notice) {
         context.outbox.send(.notice(slot: id.index, notice))
-        router?.events.repeatToGroups(notice)
+        routing?.repeatToGroups(notice)
     }
 
     func returnLoan(_ loan: UInt64) {
-        if router?.traffic.borrowed.end(loan, of: id) != true { notify(.loanReturned(loan)) }
+        if routing?.endLoan(loan) != true { notify(.loanReturned(loan)) }
     }
 
     /// Gives up the awaited reply, for which the client gets nothing.
@@ -277,7 +247,7 @@ final class Connection {
         charge(
             FrontEndUsage(
                 heldBytes: input.unread.heldBytes + replies.heldBytes + collected
-                    + (router?.byteCount ?? 0),
+                    + (routing?.byteCount ?? 0),
                 collectedBytes: collected, readAheadBytes: readAheadBytes))
     }
 
@@ -331,7 +301,9 @@ final class Connection {
     /// - Returns: False if it can be removed now.
     func linger() -> Bool {
         guard socket.lingersUntil == nil else { return true }
-        guard !socket.isEvicted, waitsForAdminCommand || waitsForRouting else { return false }
+        guard !socket.isEvicted, waitsForAdminCommand || routing?.holdsWrites == true else {
+            return false
+        }
         (socket.lingersUntil, input.hasEnded) = (context.now + 10_000, true)
         overflow.take()?.release()
         closeIfInputIsExhausted()
@@ -342,13 +314,6 @@ final class Connection {
     private var waitsForAdminCommand: Bool {
         input.holdsWrites && !isBlocked
             && (input.isStalled || replies.owesAdminReply && replies.logCommandCount > 0)
-    }
-
-    private var waitsForRouting: Bool {
-        guard let router else { return false }
-        return router.unsent.contains { $0.isWrite && !$0.isWaiting }
-            || input.isStalled && !isBlocked
-                && (router.hasDirectoryCommand || router.scripts.isPending)
     }
 
     /// Closes the connection in the next flush, and drops its replies.

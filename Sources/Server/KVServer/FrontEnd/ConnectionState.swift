@@ -189,7 +189,7 @@ struct AwaitedReply {
         /// A change of users, functions or scripts in a sharded cluster, which has to spread before the client is told.
         case publish(DefinitionScope)
         /// The groups' part of a command. If it succeeds, the directory's part follows.
-        case define(DefinitionChange)
+        case define(any FollowUpRequest)
         /// A blocking command, with the approximate size of its keys in the back end.
         case blocking(byteCount: Int)
 

@@ -56,17 +56,14 @@ final class ConnectionTable {
     }
 
     /// Adds a connection without a client, on which the front end itself sends requests to groups. It never ends.
-    func addInternal(_ links: GroupLinks, in context: FrontEndContext) -> ConnectionRouter {
+    func addInternal(in context: FrontEndContext) -> Connection {
         let connection: Connection = Connection(
             ConnectionID(index: UInt32(slots.count), generation: 0),
             ClientInfo(id: Self.internalID, address: "", connectedAt: context.now), context)
         // It has no socket, so it must never enter the flush queue.
         connection.socket.isScheduled = true
         slots.append(connection)
-        let router: ConnectionRouter = ConnectionRouter(
-            connection, links, forwards: true, keepsOrder: true)
-        connection.router = router
-        return router
+        return connection
     }
 
     /// Forgets a connection. Replies that arrive for it later are dropped.

@@ -40,7 +40,7 @@ struct ConnectionWriter {
         }
         connection.updateUsage()
         report(backlog, of: connection)
-        connection.router?.flushed()
+        connection.routing?.flushed()
         let interest = interest(of: connection)
         if interest != connection.socket.interest {
             connection.socket.interest = interest
@@ -58,7 +58,7 @@ struct ConnectionWriter {
         else { return connections.remove(connection) }
         connection.updateUsage()
         report(connection.socket.backlog, of: connection)
-        connection.router?.flushed()
+        connection.routing?.flushed()
     }
 
     /// - Returns: false if the connection is broken.
@@ -92,7 +92,7 @@ struct ConnectionWriter {
         backlog.hasLongRequest =
             !connection.input.unread.isEmpty && !connection.isBlocked
             && connection.input.byteCount > assured + connection.context.options.maximumUnreadBytes
-        if connection.router?.hasLongRequest == true, !connection.isBlocked {
+        if connection.routing?.hasLongRequest == true, !connection.isBlocked {
             backlog.hasLongRequest = true
         }
         guard backlog != connection.socket.backlog else { return }

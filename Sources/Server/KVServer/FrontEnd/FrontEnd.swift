@@ -21,9 +21,9 @@ package final class FrontEnd {
     /// The sockets. Set it before the first connection.
     package var sink: (any ConnectionSink)?
 
-    private let number: Int
-    private let context: FrontEndContext
-    private let connections: ConnectionTable
+    let number: Int
+    let context: FrontEndContext
+    let connections: ConnectionTable
     private let parser: CommandParser
     private let overflows: OverflowMonitor
     private var slowClients = SlowClientMonitor()
@@ -43,14 +43,9 @@ package final class FrontEnd {
         beginIteration(now: now)
     }
 
-    /// Lets the front end reach the groups once the cluster is sharded.
-    func attach(to switchboard: Switchboard, seed: UInt64) {
-        context.links = GroupLinks(context, connections, switchboard, frontEnd: number, seed: seed)
-    }
-
     /// The links; nil unless the cluster is sharded.
     @inline(__always)
-    private var links: GroupLinks? { context.view.routing == nil ? nil : context.links }
+    private var links: (any FrontEndLinks)? { context.view.isSharded ? context.links : nil }
 
     /// Sets the time. Call it in every iteration before anything else.
     package func beginIteration(now: MonotonicTime) {
@@ -75,9 +70,7 @@ package final class FrontEnd {
         connection.login.endsWithPassword = kind == .http
         if let links {
             connection.info.view.isClusterClient = kind == .client
-            connection.router = ConnectionRouter(
-                connection, links, forwards: !connection.info.view.isClusterClient,
-                keepsOrder: kind == .proxy || kind == .sentinel)
+            connection.routing = links.makeRouting(for: connection, kind)
         }
         return connection.id
     }
@@ -172,9 +165,6 @@ package final class FrontEnd {
 
     /// The longest value that clients may send.
     package var maximumValueBytes: Int { context.view.maximumValueBytes }
-
-    /// The latest table that has reached this front end; nil unless the cluster is sharded.
-    package var routing: RoutingTable? { context.view.routing }
 
     /// True if every command has been answered and every reply sent.
     package var isIdle: Bool {

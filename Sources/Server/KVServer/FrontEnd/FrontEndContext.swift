@@ -14,7 +14,7 @@ final class FrontEndContext {
     let counters: FrontEndCounters = FrontEndCounters()
     var outbox: RequestOutbox
     /// nil if the cluster cannot become sharded.
-    var links: GroupLinks?
+    var links: (any FrontEndLinks)?
     var flushQueue = FlushQueue()
     var logins: LoginIndex = LoginIndex()
     /// The connections whose redirected invalidations wait for a reply.

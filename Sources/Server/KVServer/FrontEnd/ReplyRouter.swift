@@ -243,7 +243,7 @@ struct ReplyRouter {
             }
             connection.input.wantedCapacity = 0
         case .largeTurnGranted: connection.large?.isGranted = true
-        // Only links carry them, and ``GroupLinks`` takes them out.
+        // Only links carry them, and ``FrontEndLinks`` takes them out.
         case .replyPart: break
         case .close: connection.beginClosing()
         case .evict(let reason): connection.evict(reason)
@@ -265,10 +265,10 @@ struct ReplyRouter {
                 for connection in connections.all { connection.calls.needsObserver = true }
             }
             AccessControl.review(connections, from: old, in: context)
-            if let table = view.routing {
-                context.links?.viewChanged(from: old, to: table)
+            if view.isSharded {
+                context.links?.viewChanged(from: old)
                 // Their databases, transactions and subscriptions belong to an unsharded cluster.
-                if old.routing == nil {
+                if !old.isSharded {
                     for connection in connections.all { connection.beginClosing() }
                 }
             }

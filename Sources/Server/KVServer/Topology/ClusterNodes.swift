@@ -89,3 +89,8 @@ struct ClusterNodes {
         [.number(slots.lowerBound), .number(slots.upperBound)]
     }
 }
+
+extension SlotRange {
+    /// `first-last`, or one number.
+    var text: String { count == 1 ? "\(lowerBound)" : "\(lowerBound)-\(upperBound)" }
+}

@@ -96,9 +96,9 @@ enum ACLCommands {
         guard context.view.supports(StoreFeature.users.version) else {
             return connection.refuse(ErrorText.notInForce("acl", StoreFeature.users.version))
         }
-        if let router = connection.router {
-            guard router.isIdle else { return .wait }
-            router.next.target = .definitions(.groups)
+        if let routing = connection.routing {
+            guard routing.isIdle else { return .wait }
+            routing.target = .definitions(.groups)
         }
         var encoded = ByteWriter()
         do throws(KVError) {

@@ -49,7 +49,8 @@ enum ClientAdminCommands {
         }
         if case .unblock(let withError) = survey.action, let connection = matches.first {
             let client: SurveyedClient = SurveyedClient(id: connection.info.id, line: "")
-            return Unblocking.start(on: connection, withError: withError) {
+            guard let routing = connection.routing else { return completion([]) }
+            return routing.unblock(withError: withError) {
                 completion($0 ? [client] : [])
             }
         }

@@ -171,7 +171,7 @@ enum ClientCommands {
             return connection.refuse("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR")
         }
         guard let id = arguments.unsigned(at: 2) else { return connection.refuse(.notAnInteger) }
-        guard connection.router != nil else {
+        guard connection.routing != nil else {
             return connection.batch(.unblock(clientID: id, withError: isError), arguments)
         }
         let survey: ClientSurvey = ClientSurvey(

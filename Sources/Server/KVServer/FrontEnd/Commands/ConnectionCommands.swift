@@ -133,7 +133,7 @@ enum ConnectionCommands {
         OperatorCommands.stopMonitoring(connection)
         TransactionCommands.end(on: connection)
         connection.database = 0
-        connection.router?.selectedGroup = nil
+        connection.routing?.selectedGroup = nil
         connection.version = .resp2
         connection.consistency = .linearizable
         connection.info.name = ""

@@ -28,11 +28,7 @@ enum DiscoveryCommands {
 
     /// `CLUSTER INFO | SLOTS | SHARDS | NODES | MYID | KEYSLOT key`
     static func cluster(_ arguments: RequestArguments, on connection: Connection) -> Step {
-        if let router = connection.router,
-            let step = shardedCluster(arguments, on: connection, router)
-        {
-            return step
-        }
+        if let step = connection.routing?.cluster(arguments) { return step }
         switch (arguments.keyword(at: 1), arguments.count) {
         case ("keyslot", 3):
             let slot = KeySlot.of(arguments.bytes(at: 2))
@@ -52,53 +48,6 @@ enum DiscoveryCommands {
         }
     }
 
-    /// - Returns: nil if the subcommand is the same without sharding.
-    private static func shardedCluster(
-        _ arguments: RequestArguments, on connection: Connection, _ router: ConnectionRouter
-    ) -> Step? {
-        guard let table = connection.context.view.routing else { return nil }
-        // A client that can talk to a Redis Cluster would otherwise leave the proxy port.
-        if !connection.info.view.isClusterClient,
-            !connection.info.view.isOnSentinelPort || isStackExchange(connection.info),
-            !arguments.matches(1, "KEYSLOT")
-        {
-            return connection.refuse("ERR This instance has cluster support disabled")
-        }
-        func answer(_ reply: (ClusterTopology) -> KVReply) -> Step {
-            let reply: KVReply = reply(ClusterTopology(table))
-            if case .error(let error) = reply { return connection.refuse(error) }
-            return connection.answer { $0.append(reply, to: &$1) }
-        }
-        let word: String = arguments.keyword(at: 1)
-        let lists: [String: LeaderQuestion] = ["slots": .slots, "shards": .shards, "nodes": .nodes]
-        if let question = lists[word] {
-            if arguments.count == 2, let step = Redirection.answer(question, on: connection) {
-                return step
-            }
-            router.layout.noteTopology(connection.context.view.ledSlots)
-        }
-        switch (word, arguments.count) {
-        case ("slots", 2): return answer(\.list.slots)
-        case ("shards", 2): return answer(\.list.shards)
-        case ("myshardid", 2): return answer(\.shardID)
-        case ("links", 2): return answer(\.links)
-        case ("replicas", 3), ("slaves", 3):
-            return answer { $0.replicaLines(of: arguments.string(at: 2)) }
-        case ("count-failure-reports", 3):
-            return answer { $0.failureReports(about: arguments.string(at: 2)) }
-        case ("nodes", 2):
-            return connection.answer { $0.verbatim(ClusterTopology(table).list.lines, to: &$1) }
-        case ("info", 2):
-            let peers: PeerTraffic = connection.context.options.process.peerTraffic
-            return connection.answer {
-                $0.verbatim(ClusterTopology(table).info.text(peers), to: &$1)
-            }
-        case ("countkeysinslot", 3), ("getkeysinslot", 4):
-            return SlotDispatcher.listSlot(arguments, on: connection, router)
-        case _: return nil
-        }
-    }
-
     private static func ask(
         _ question: LeaderQuestion, _ arguments: RequestArguments, on connection: Connection
     ) -> Step {
@@ -107,7 +56,7 @@ enum DiscoveryCommands {
     }
 
     /// Its default connection name has the form `host(SE.Redis-v2.6.66)`.
-    private static func isStackExchange(_ client: ClientInfo) -> Bool {
+    static func isStackExchange(_ client: ClientInfo) -> Bool {
         client.libraryName.hasPrefix("SE.Redis")
             || client.name.split(separator: "(").last?.hasPrefix("SE.Redis-v") ?? false
     }

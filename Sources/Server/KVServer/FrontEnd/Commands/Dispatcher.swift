@@ -102,7 +102,7 @@ enum Dispatcher {
             id = SortRouting.command(for: id, arguments, on: connection, as: identity)
         }
         if command.isContainer {
-            connection.router?.next.target = .directory
+            connection.routing?.target = .directory
             connection.calls.current = CallObserver.identify(id, arguments).index
             if !connection.transaction.isQueuing,
                 ContainerCommands.handles(id, arguments, on: connection)
@@ -115,9 +115,7 @@ enum Dispatcher {
                 return step
             }
         }
-        if let router = connection.router,
-            let step = SlotDispatcher.prepare(id, arguments, on: connection, router, as: identity)
-        {
+        if let step = connection.routing?.prepare(id, arguments, as: identity) {
             return step
         }
         if connection.transaction.isQueuing,

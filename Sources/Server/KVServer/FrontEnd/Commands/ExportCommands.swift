@@ -58,7 +58,7 @@ enum ExportCommands {
         // The file is sent outside the order of replies, so no reply may be owed.
         guard connection.replies.isSettled else { return .wait }
         connection.exportOptions.coversAllGroups =
-            connection.router.map { $0.selectedGroup == nil } ?? false
+            connection.routing.map { $0.selectedGroup == nil } ?? false
         return connection.send(
             .export(connection.exportOptions, connection.consistency), .admin, then: .export)
     }

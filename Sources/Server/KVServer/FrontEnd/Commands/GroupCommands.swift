@@ -14,9 +14,9 @@ enum GroupCommands {
     ///
     /// The reply stays true for the connection, because enabling sharding closes all connections.
     static func forward(on connection: Connection) -> Step {
-        connection.router?.forwards = true
+        connection.routing?.forwards = true
         connection.info.view.isForwarded = true
-        let isSharded: Bool = connection.router != nil
+        let isSharded: Bool = connection.routing != nil
         return connection.answer { $0.integer(isSharded ? 1 : 0, to: &$1) }
     }
 
@@ -50,7 +50,7 @@ enum GroupCommands {
             else {
                 return connection.refuse("ERR there is no group \(numbers[0]): see KV.GROUP LIST")
             }
-            connection.router?.selectedGroup = group
+            connection.routing?.selectedGroup = group
             return connection.answerOK()
         case "pause":
             guard numbers[0] <= longestPause else {
@@ -102,12 +102,12 @@ enum GroupCommands {
         let group: GroupNumber = GroupNumber(clamping: number)
         if group != .directory {
             guard connection.context.view.shards?.replicas(of: group) != nil,
-                let router = connection.router
+                let routing = connection.routing
             else {
                 return connection.refuse("ERR there is no group \(number): see KV.GROUP LIST")
             }
             guard connection.replies.isSettled else { return .wait }
-            router.next.target = .replica(group)
+            routing.target = .replica(group)
         }
         return connection.ask(.skipCommand(CommandPosition(index: LogIndex(index), offset: offset)))
     }

@@ -100,7 +100,7 @@ enum MemberCommands {
     /// True for the commands by which a stale backup finds the groups of a node that does not serve yet.
     @inline(never)
     static func preparesBackup(_ arguments: RequestArguments, on connection: Connection) -> Bool {
-        connection.router != nil && mayBackUp(connection)
+        connection.routing != nil && mayBackUp(connection)
             && (arguments.matches(0, "KV.GROUP") && arguments.matches(1, "SELECT")
                 || arguments.matches(0, "KV.MEMBER") && arguments.matches(1, "LIST"))
     }
@@ -143,7 +143,7 @@ enum MemberCommands {
         guard 1...Int64(limit) ~= count else {
             return connection.refuse(ErrorText.snapshotPartLength(count, limit: limit))
         }
-        if let router = connection.router, router.selectedGroup == nil {
+        if let routing = connection.routing, routing.selectedGroup == nil {
             return connection.ask(.readBackup(offset: Int(offset), count: Int(count)))
         }
         return connection.ask(

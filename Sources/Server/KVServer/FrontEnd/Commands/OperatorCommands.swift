@@ -175,7 +175,7 @@ enum OperatorCommands {
         let request = DurabilityRequest(
             needsOwnDisk: needsOwnDisk, otherMembers: count, milliseconds: milliseconds)
         connection.calls.current |= CallStamp.untimed
-        if count <= 0, needsOwnDisk != true, connection.router == nil {
+        if count <= 0, needsOwnDisk != true, connection.routing == nil {
             return connection.inquire(.durability(request), arguments)
         }
         return askInOrder(.wait(request), then: .blocking(byteCount: 0), on: connection)

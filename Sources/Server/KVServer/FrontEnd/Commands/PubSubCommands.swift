@@ -20,9 +20,9 @@ enum PubSubCommands {
             arguments.all(from: 1), to: topic, ReplyWriter(version: connection.version))
         connection.updateUsage()
         if joins { return join(.subscribesAlso(added), arguments, reply, on: connection) }
-        if connection.router?.forwards == true { connection.notify(.forwards) }
+        if connection.routing?.forwards == true { connection.notify(.forwards) }
         // The directory's back end counts the subscribers of all groups for `PUBSUB`.
-        if case .slot = connection.router?.next.target {
+        if case .slot = connection.routing?.target {
             connection.notify(.subscribed(topic, added))
         }
         return change(.subscribe(topic, added), of: topic, reply, on: connection)
@@ -40,7 +40,7 @@ enum PubSubCommands {
             names, from: topic, ReplyWriter(version: connection.version))
         if removed.isEmpty { return connection.answer { $1 += reply } }
         if joins { return join(.unsubscribed(topic, removed), arguments, reply, on: connection) }
-        connection.router?.events.repeatToGroups(.unsubscribed(topic, removed))
+        connection.routing?.repeatToGroups(.unsubscribed(topic, removed))
         return change(.unsubscribe(topic, removed), of: topic, reply, on: connection)
     }
 
@@ -49,7 +49,7 @@ enum PubSubCommands {
     ) -> Step {
         let step: Step = connection.send(request, then: .confirmSubscriptions(reply))
         // The shard channels of a sharded cluster belong to different groups.
-        guard topic != .shardChannel || connection.router == nil else { return step }
+        guard topic != .shardChannel || connection.routing == nil else { return step }
         connection.modes.subscriptionChange = (
             connection.calls.current, connection.context.outbox.sequence.current
         )
@@ -80,7 +80,7 @@ enum PubSubCommands {
                 request.prefix = arguments.bytes(at: index + 1)
             } else if arguments.matches(index + 1, "NOW") {
                 (request.start, revision) = (.now, "NOW")
-            } else if MergedWatch.isRevision(arguments.string(at: index + 1)) {
+            } else if ShardedRevision.isValid(arguments.string(at: index + 1)) {
                 (request.start, revision) = (.beginning, arguments.string(at: index + 1))
             } else {
                 let text = arguments.string(at: index + 1)
@@ -94,11 +94,11 @@ enum PubSubCommands {
                 return connection.refuse(.tooLarge(limit: KVStore.maximumKeyBytes))
             }
         }
-        if let router = connection.router {
+        if let routing = connection.routing {
             if connection.context.view.isSuperseded {
                 return connection.refuse(ErrorText.standbyRead)
             }
-            return MergedWatch.start(prefix: request.prefix, since: revision, router)
+            return routing.watchChanges(prefix: request.prefix, since: revision)
         }
         connection.subscriptions.beginWatching(request.prefix)
         return connection.send(.watchChanges(request), then: .watchChanges)
@@ -140,4 +140,19 @@ enum PubSubCommands {
         "    Return how many of them have subscribed to each shard channel.",
         "HELP", "    Prints this help.",
     ])
+}
+
+/// Parses a revision of a sharded cluster, which lists a position for each group, as in `1:57,2:31.4-9c01f3`.
+enum ShardedRevision {
+    static func isValid(_ text: String) -> Bool {
+        text.split(separator: ",").allSatisfy { parse($0) != nil } && !text.isEmpty
+    }
+
+    static func parse(_ text: Substring) -> (group: GroupNumber, position: ChangePosition)? {
+        let parts: [Substring] = text.split(separator: ":")
+        guard parts.count == 2, let group = GroupNumber(parts[0]),
+            let position = ChangePosition(String(parts[1]))
+        else { return nil }
+        return (group, position)
+    }
 }

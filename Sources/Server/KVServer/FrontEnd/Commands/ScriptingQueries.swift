@@ -13,14 +13,14 @@ enum ScriptingQueries {
     {
         let context: FrontEndContext = connection.context
         guard !connection.transaction.isQueuing, connection.replies.logCommandCount == 0,
-            connection.router?.isIdle != false, arguments.extent <= RequestHistory.longestRequest,
+            connection.routing?.isIdle != false, arguments.extent <= RequestHistory.longestRequest,
             context.view.supports(StoreFeature.redis8Commands.version)
         else { return nil }
         if arguments.matches(0, "SCRIPT"), arguments.matches(1, "EXISTS") {
             let start: Int = context.outbox.payload.bytes.count
             EncodedArguments.write(arguments, from: 1, to: &context.outbox.payload)
             connection.send(.other, .other(.findScripts(id)), from: start, .read)
-            connection.router?.hasDirectoryCommand = true
+            connection.routing?.hasDirectoryCommand = true
             return .done
         }
         guard arguments.matches(0, "FUNCTION"),

@@ -71,8 +71,8 @@ enum SessionCommands {
             return connection.refuse(.notAnInteger)
         }
         // The session's writes are on their way to other groups.
-        guard isKeptAlive || connection.router?.isIdle != false else { return .wait }
-        if !isKeptAlive { connection.router?.hasDirectoryCommand = true }
+        guard isKeptAlive || connection.routing?.isIdle != false else { return .wait }
+        if !isKeptAlive { connection.routing?.hasDirectoryCommand = true }
         let session = SessionID(number)
         return connection.send(
             .session(isKeptAlive ? .keepAlive(session) : .close(session)), .write)
@@ -93,9 +93,9 @@ enum SessionCommands {
             guard 1...86_400 ~= seconds else { return connection.refuse(.invalidExpire(id)) }
             lifetime = .seconds(UInt64(seconds))
         }
-        if connection.router != nil {
+        if let routing = connection.routing {
             lifetime = Interval(
-                nanoseconds: lifetime.nanoseconds + RenewedSessions.allowance.nanoseconds)
+                nanoseconds: lifetime.nanoseconds + routing.sessionAllowance.nanoseconds)
         }
         return connection.send(.session(.open(lifetime: lifetime)), .write)
     }

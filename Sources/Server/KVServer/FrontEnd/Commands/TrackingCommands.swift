@@ -52,7 +52,7 @@ enum TrackingCommands {
     private static func start(
         _ settings: TrackingSettings, _ arguments: RequestArguments, on connection: Connection
     ) -> Step {
-        guard settings.redirect == nil, connection.router == nil else {
+        guard settings.redirect == nil, connection.routing == nil else {
             guard connection.replies.isSettled else { return .wait }
             return connection.send(
                 .track(settings), byteCount: settings.byteCount, then: .track(settings))

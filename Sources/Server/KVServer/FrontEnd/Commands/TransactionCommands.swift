@@ -125,14 +125,6 @@ enum TransactionCommands {
         }
     }
 
-    /// True if the keys of a sharded cluster's transaction are in one group, which is above a node's limit.
-    private static func isGroupFull(of connection: Connection, _ links: GroupLinks) -> Bool {
-        guard let slot = connection.transaction.slot, !connection.transaction.spansSlots,
-            let group = connection.context.view.routing?.map.owners[slot].group
-        else { return false }
-        return links.switchboard.memory.read { $0.level(.data, for: group)?.free ?? 0 } < 0
-    }
-
     /// These commands are never queued, so they must work when the memory for queued commands is used up.
     private static func mayEndTransaction(_ id: CommandID) -> Bool {
         guard case .gateway(let own) = id.spec.action else { return false }
@@ -179,7 +171,7 @@ enum TransactionCommands {
         if id.kind == .write, connection.context.load.isOverDataLimit,
             id.makesDataGrow(with: arguments.all(from: 1).first),
             !id.isScript || connection.transaction.commands.count > 0,
-            connection.router.map({ isGroupFull(of: connection, $0.links) }) != false
+            connection.routing?.isTransactionGroupFull != false
         {
             return reject(id, ErrorText.outOfMemory, on: connection)
         }
@@ -223,12 +215,7 @@ enum TransactionCommands {
                 .psubscribe, .punsubscribe, .ssubscribe, .sunsubscribe, .follow:
                 return reject(id, ErrorText.notInTransaction, on: connection)
             }
-        } else if connection.router != nil, DefinitionCommands.handles(id),
-            !connection.transaction.changesDefinitions
-        {
-            let step: Step = capture(on: connection) {
-                DefinitionCommands.runAhead(id, arguments, on: connection)
-            }
+        } else if let step = connection.routing?.runAhead(id, arguments) {
             guard case .done = step else { return .wait }
         } else if let limit = queueForStore(id, arguments, on: connection) {
             return reject(id, limit.text, on: connection)
@@ -290,7 +277,7 @@ enum TransactionCommands {
     }
 
     /// Runs a command now, and keeps its reply for the reply to `EXEC`.
-    private static func capture(on connection: Connection, _ run: () -> Step) -> Step {
+    static func capture(on connection: Connection, _ run: () -> Step) -> Step {
         connection.transaction.isCapturingReply = true
         defer { connection.transaction.isCapturingReply = false }
         return run()

@@ -9,10 +9,7 @@ extension Connection {
         tracking.settings = settings
         tracking.isRedirectBroken = false
         modes.tracking = tracking
-        guard let router else { return }
-        let groups: GroupTracking = router.tracking ?? GroupTracking(router)
-        router.tracking = groups
-        groups.start(settings)
+        routing?.startTracking(settings)
     }
 
     func stopTracking() {

@@ -68,7 +68,7 @@ final class ConnectionTracking {
         let isWrite = connection.replies.slot(reply).kind == .write
         let isTraced: Bool = isWrite && (request.tracksScriptReads || settings.ignoresOwnWrites)
         // The directory's own commands touch no keys.
-        if let router = connection.router { return router.track(request, isTraced: isTraced) }
+        if let routing = connection.routing { return routing.track(request, isTraced: isTraced) }
         if isTraced, let sent = connection.large?.sent, sent.reply == reply {
             request.fingerprint = sent.fingerprint
         } else if isTraced {

@@ -118,20 +118,3 @@ struct ClusterTopology {
             moveCount: table.map.moves.count)
     }
 }
-
-extension SlotRange {
-    /// `first-last`, or one number.
-    var text: String { count == 1 ? "\(lowerBound)" : "\(lowerBound)-\(upperBound)" }
-}
-
-extension KVReply {
-    static func text(_ text: String) -> KVReply { .bytes(Array(text.utf8)) }
-
-    static func number(_ number: some BinaryInteger) -> KVReply {
-        .integer(Int64(clamping: number))
-    }
-
-    static func map(_ fields: KeyValuePairs<String, KVReply>) -> KVReply {
-        .grouped(fields.flatMap { [.text($0), $1] }, .map)
-    }
-}

@@ -12,12 +12,9 @@ internal import Raft
 /// A request for several groups becomes a ``GroupOperation``, which runs alone.
 final class ConnectionRouter {
     /// The target of the command that is being started, and whether it is forwarded. ``SlotDispatcher`` sets them.
-    var next: (target: Target, isForwarded: Bool) = (.directory, false)
-    /// True if the client is never sent to another node: it knows nothing of slots, or has sent `KV.FORWARD`.
+    var next: (target: RequestTarget, isForwarded: Bool) = (.directory, false)
     var forwards: Bool
-    /// Set by `KV.GROUP SELECT`.
     var selectedGroup: GroupNumber?
-    /// True if a log command for the directory may be unanswered.
     var hasDirectoryCommand: Bool = false
     var scripts: ScriptRegistrations = ScriptRegistrations()
     var watch: MergedWatch?
@@ -89,7 +86,6 @@ final class ConnectionRouter {
         return request?.isWaiting == true ? request : nil
     }
 
-    /// The approximate memory of the kept requests and events.
     var byteCount: Int {
         max(traffic.inFlight.byteCount, operationBytes) + backlog.byteCount
             + (longReplies.admitted.map { connection.replies.isAwaited($0) } == true
@@ -245,7 +241,6 @@ final class ConnectionRouter {
         traffic.send(requests, by: owners, links.stamp, on: link)
     }
 
-    /// Tells a group what the request that has just been sent reads.
     func track(_ tracked: TrackedRequest, isTraced: Bool) {
         let unsent: RoutedRequest? = backlog.last ?? operation?.requests.last
         let sent: (number: UInt32, request: RoutedRequest)? =
@@ -267,7 +262,6 @@ final class ConnectionRouter {
         traffic.transmit(request, details, on: link)
     }
 
-    /// Call it after the connection's output has been written.
     func flushed() {
         if let reply = longReplies.admitted, !connection.replies.isAwaited(reply) {
             longReplies.admitted = nil

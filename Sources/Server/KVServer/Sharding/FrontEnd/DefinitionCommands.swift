@@ -5,7 +5,7 @@ internal import RESP
 internal import Raft
 
 /// A change of definitions that the directory gets once the groups have done their part of a command.
-final class DefinitionChange {
+final class DefinitionChange: FollowUpRequest {
     private let command: LogCommand
     private let bytes: [UInt8]
     private let identity: CommandIdentity
@@ -16,7 +16,6 @@ final class DefinitionChange {
 
     var byteCount: Int { bytes.count }
 
-    /// - Parameter number: The reply that the client is still owed.
     func send(as number: UInt32, on connection: Connection) {
         let context: FrontEndContext = connection.context
         let start: Int = context.outbox.payload.bytes.count

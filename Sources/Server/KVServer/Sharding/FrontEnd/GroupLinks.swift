@@ -31,7 +31,7 @@ final class GroupLink {
 }
 
 /// Owns a front end's links to the groups, and passes what arrives on them to the connections' routers.
-final class GroupLinks {
+final class GroupLinks: FrontEndLinks {
     private unowned let context: FrontEndContext
     private unowned let connections: ConnectionTable
     let switchboard: Switchboard
@@ -80,8 +80,21 @@ final class GroupLinks {
             || links.contains { $0.outbox.isUrgent }
     }
 
-    /// When ``receive()`` has to be called, in milliseconds.
     var nextCheck: UInt64 { min(nextRetry, searches.nextCheck) }
+
+    func makeRouting(for connection: Connection, _ kind: FrontEnd.Kind) -> any ConnectionRouting {
+        ConnectionRouter(
+            connection, self, forwards: kind != .client,
+            keepsOrder: kind == .proxy || kind == .sentinel)
+    }
+
+    private func addInternalRouter() -> ConnectionRouter {
+        let connection: Connection = connections.addInternal(in: context)
+        let router: ConnectionRouter = ConnectionRouter(
+            connection, self, forwards: true, keepsOrder: true)
+        connection.routing = router
+        return router
+    }
 
     /// The link for a group's requests; nil if no replica is reachable.
     @inline(__always)
@@ -172,8 +185,8 @@ final class GroupLinks {
 
     // MARK: One iteration
 
-    /// Takes a view that may route or authorize differently.
-    func viewChanged(from old: MemberView, to table: RoutingTable) {
+    func viewChanged(from old: MemberView) {
+        guard let table = context.view.routing else { return }
         let new: DefinitionsStamp =
             table.supportsHealing ? DefinitionsStamp(version: context.view.usersVersion) : .none
         guard exchange(&stamp, with: new) != new || old.routing?.routesLike(table) != true else {
@@ -184,7 +197,6 @@ final class GroupLinks {
         if !waiting.isEmpty { nextRetry = 0 }
     }
 
-    /// Processes what has arrived, and sends the requests again whose time has come.
     func receive() {
         let inbox: Inbox<FrontEndMessage> = switchboard.frontEnds[Int(frontEnd)]
         guard
@@ -193,7 +205,7 @@ final class GroupLinks {
         else { return }
         context.meter.beginReplies(at: context.options.process.services.currentTime?())
         defer {
-            transactions.startBatches { connections.addInternal(self, in: context) }
+            transactions.startBatches { addInternalRouter() }
             context.meter.endRun()
         }
         for message in inbox.take() {
@@ -221,8 +233,6 @@ final class GroupLinks {
         for id in due { connections[id]?.router?.retry() }
     }
 
-    /// Sends the batches.
-    /// - Parameter isFlushed: True if the connections have reported their backlog, so replies can be acknowledged.
     func send(isFlushed: Bool) {
         for link in links {
             if isFlushed { link.outbox.acknowledge() }

@@ -94,11 +94,6 @@ final class MergedWatch {
         return .done
     }
 
-    /// True if a text has the form of a revision of a sharded cluster.
-    static func isRevision(_ text: String) -> Bool {
-        text.split(separator: ",").allSatisfy { parse($0) != nil } && !text.isEmpty
-    }
-
     private init(_ router: ConnectionRouter, prefix: [UInt8], _ table: RoutingTable) {
         self.router = router
         self.prefix = prefix
@@ -106,21 +101,12 @@ final class MergedWatch {
         suffix = String(ChangePosition(index: .zero).text(in: table.cluster).dropFirst())
     }
 
-    private static func parse(_ text: Substring) -> (group: GroupNumber, position: ChangePosition)?
-    {
-        let parts: [Substring] = text.split(separator: ":")
-        guard parts.count == 2, let group = GroupNumber(parts[0]),
-            let position = ChangePosition(String(parts[1]))
-        else { return nil }
-        return (group, position)
-    }
-
     /// nil if the revision is from another cluster, is from before it was sharded, or names a group that never existed.
     private func positions(in revision: String, _ map: ClusterMap) -> [(
         group: GroupNumber, position: ChangePosition
     )]? {
-        guard Self.isRevision(revision), revision.hasSuffix(suffix) else { return nil }
-        let found = revision.split(separator: ",").compactMap(Self.parse)
+        guard ShardedRevision.isValid(revision), revision.hasSuffix(suffix) else { return nil }
+        let found = revision.split(separator: ",").compactMap(ShardedRevision.parse)
         guard found.allSatisfy({ $0.group <= map.lastGroup }) else { return nil }
         if let owner = owner(in: map), found.map(\.group) != [owner] { return nil }
         return zip(found, found.dropFirst()).allSatisfy { $0.group < $1.group } ? found : nil

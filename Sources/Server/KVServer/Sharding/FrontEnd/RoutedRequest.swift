@@ -12,7 +12,7 @@ final class RoutedRequest {
     let body: Request.Body
     var details: RequestDetails?
     var bytes: [UInt8]
-    let target: ConnectionRouter.Target
+    let target: RequestTarget
     /// True if the client is never sent to another node for it.
     var isForwarded: Bool
     /// Set for one group's part of a request for all keys.
@@ -51,7 +51,7 @@ final class RoutedRequest {
 
     init(
         reply: UInt32, version: ProtocolVersion, body: Request.Body, details: RequestDetails?,
-        bytes: [UInt8], target: ConnectionRouter.Target, isForwarded: Bool
+        bytes: [UInt8], target: RequestTarget, isForwarded: Bool
     ) {
         self.reply = reply
         self.version = version

@@ -34,7 +34,7 @@ extension ErrorText {
         "CLUSTERDOWN group \(group) has no majority: retry, and check its nodes with kvcli group list; not executed"
     }
 
-    static func notServed(_ target: ConnectionRouter.Target) -> String {
+    static func notServed(_ target: RequestTarget) -> String {
         switch target {
         case .slot(let slot) where slot >= KeySlot.count:
             "TRYAGAIN \((slot...slot).name) is moving, or its group is starting: retry; not executed"

@@ -13,18 +13,6 @@ struct Unblocking {
     /// Called with false if the connection was not blocked, or has received an element first.
     let completion: (Bool) -> Void
 
-    static func start(
-        on connection: Connection, withError: Bool, completion: @escaping (Bool) -> Void
-    ) {
-        guard let router = connection.router, let request = router.blockingRequest,
-            request.isPermitted
-        else { return completion(false) }
-        let reply: UInt32 = request.reply
-        router.unblocking = Unblocking(reply: reply, withError: withError, completion: completion)
-        request.completion = { [unowned router] in router.complete(reply, with: $0) }
-        router.events.repeatToGroups(.permissionsChanged(nil))
-    }
-
     /// - Returns: The reply for the command. An element that it has already taken stays its reply.
     func finish(with reply: Reply) -> Reply {
         var isUnblocked: Bool = reply.isTurnedAway || reply.success?.isNull == true
