@@ -103,7 +103,7 @@ extension ProposalBatch {
 }
 
 /// Some bytes of a ``LargeRequest``, on their way to another node.
-struct RequestPart {
+struct RequestPart: Sendable {
     let offset: Int
     let totalBytes: Int
     let bytes: [UInt8]

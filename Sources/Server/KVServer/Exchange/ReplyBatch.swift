@@ -145,7 +145,7 @@ enum Broadcast {
 }
 
 /// Some bytes of one string of a large reply, on their way to another node.
-struct ReplyPart {
+struct ReplyPart: Sendable {
     /// The number of the reply.
     let number: UInt32
     /// The position of the string among those of the reply. An encoded reply is one string.
