@@ -92,7 +92,7 @@ final class EvictionWorkload {
             for (position, step) in steps.enumerated() {
                 let reply: Value? = position < result.replies.count ? result.replies[position] : nil
                 if reply?.errorCode == "OOM" { coverage.reach(.outOfMemory) }
-                finish(step.key, written: step.written, reply.map { .init($0) } ?? .unknown)
+                finish(step.key, written: step.written, reply?.outcome ?? .unknown)
             }
             if result.replies.contains(.simpleString("OK")) { checkSize() }
             return nil

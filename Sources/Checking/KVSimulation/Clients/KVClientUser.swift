@@ -22,6 +22,8 @@ final class KVClientUser: SimulatedUser {
         let setbacks: Int
     }
 
+    private static let errors: AcceptedErrors = .common.adding(refused: ["NOSESSION"])
+
     private let number: Int
     private let profile: ClientProfile
     private let front: KVFront
@@ -53,20 +55,17 @@ final class KVClientUser: SimulatedUser {
     }
 
     private static func drawOptions(_ random: inout SplitMix64) -> KVClient.Options {
-        func draw<Element>(_ choices: [Element]) -> Element {
-            choices[Int(random.next(below: UInt64(choices.count)))]
-        }
         var options = KVClient.Options()
         // They were named, and have no addresses here.
         options.findsMembers = false
-        options.writeProtection = draw([.session, .session, .token, .none])
+        options.writeProtection = random.one(of: [.session, .session, .token, .none])
         // A simulated user has one connection at a time.
         options.connections = 1
         // Every call has to have ended some time after the world is at peace.
-        options.timeout = .milliseconds(draw([500, 5000, 15_000, 15_000]))
-        options.patience = .milliseconds(draw([200, 1000, 4000, 4000]))
-        options.window = draw([2, 512])
-        options.sessionLifetime = .seconds(draw([1, 5, 60]))
+        options.timeout = .milliseconds(random.one(of: [500, 5000, 15_000, 15_000]))
+        options.patience = .milliseconds(random.one(of: [200, 1000, 4000, 4000]))
+        options.window = random.one(of: [2, 512])
+        options.sessionLifetime = .seconds(random.one(of: [1, 5, 60]))
         if random.next(below: 4) == 0 { options.retries.rounds = 1 }
         return options
     }
@@ -199,9 +198,8 @@ final class KVClientUser: SimulatedUser {
             }
         } else {
             let words = call.call.arguments.map { String(decoding: $0, as: UTF8.self) }
-            front.nonsense =
-                front.nonsense
-                ?? "\(result) to \(words.joined(separator: " ")) of client user \(number)"
+            front.invalidReplies.reportInvalidReply(
+                "\(result) to \(words.joined(separator: " ")) of client user \(number)")
             front.history.returnUnknown(call.operation)
         }
         turn.ended(isAcknowledged: answer != nil)
@@ -212,17 +210,14 @@ final class KVClientUser: SimulatedUser {
         ear.append(bytes)
         while let reply = try? ear.next() {
             guard case .error(let text) = reply, KeyValueAnswer(reply) == nil else { continue }
-            switch text.refusalCode {
-            case "BUSY", "CLUSTERDOWN", "INDOUBT", "LOADING", "NOSESSION", "NOSPACE", "OOM":
+            guard Self.errors.rejects(reply) else {
                 setbacks += 1
-            default:
-                front.wrongAnswer =
-                    front.wrongAnswer
-                    ?? SimulationFailure(
-                        property: "a client gives no server reason to complain",
-                        found: "\(text), to client user \(number)",
-                        expected: "errors that are the cluster's own")
+                continue
             }
+            front.wrongAnswers.report(
+                "a client gives no server reason to complain",
+                found: "\(text), to client user \(number)",
+                expected: "errors that are the cluster's own")
         }
     }
 

@@ -5,9 +5,9 @@ import Raft
 import RaftSimulation
 
 /// A user that publishes messages, each together with a write, and listens to those of all on the same connection.
-final class KVHerald: SimulatedUser {
+final class KVHerald: ConnectedUser<KVHerald.Expected> {
     /// What a reply that is still to come is about.
-    private enum Expected: Equatable {
+    enum Expected {
         case nothing, subscription, outcome
         /// What was written with a message.
         case trace
@@ -17,15 +17,9 @@ final class KVHerald: SimulatedUser {
 
     private static let channel = "news"
 
-    private let number: Int
     private let front: KVFront
-    private var random: SplitMix64
-    private var member: Int
-    /// Nil without a connection.
-    private var parser: ReplyParser?
-    private var expected: [Expected] = []
-    /// What it is about to publish, until that is answered.
-    private var message: String?
+    /// The message of the current or latest call.
+    private var message: String = ""
     /// What it has heard last on this connection.
     private var latest: String?
     /// What it has published last, as long as it has not heard it.
@@ -34,69 +28,40 @@ final class KVHerald: SimulatedUser {
     private var wasDeaf = false
 
     init(number: Int, front: KVFront, random: SplitMix64) {
-        self.number = number
         self.front = front
-        self.random = random
-        member = number
+        super.init(number: number, random: random)
     }
 
-    func take(_ event: UserEvent, _ turn: inout UserTurn) {
-        switch event {
-        case .started: turn.rest()
-        case .woken:
-            if message == nil { publish(&turn) } else { fail(&turn) }
-        case .connected:
-            parser = ReplyParser()
-            say([["HELLO", "3"], ["READONLY"]], [.nothing, .nothing], &turn)
-            let subscriptions =
-                random.next(below: 2) == 0
-                ? [["SUBSCRIBE", Self.channel]]
-                : [["PSUBSCRIBE", "ol*"], ["PSUBSCRIBE", "ne*"], ["PUNSUBSCRIBE", "ol*"]]
-            say(subscriptions, subscriptions.map { _ in .subscription }, &turn)
-            begin(&turn)
-        case .refused, .disconnected: fail(&turn)
-        case .received(let bytes):
-            parser?.append(bytes)
-            do throws(ReplyError) {
-                while let value = try parser?.next() { take(value, &turn) }
-            } catch {
-                front.blame(news: "\(error) to Pub/Sub client \(number)", instead: "replies")
-            }
-        }
+    override func connected(_ turn: inout UserTurn) {
+        send([["HELLO", "3"], ["READONLY"]], for: .nothing, &turn)
+        let subscriptions =
+            random.next(below: 2) == 0
+            ? [["SUBSCRIBE", Self.channel]]
+            : [["PSUBSCRIBE", "ol*"], ["PSUBSCRIBE", "ne*"], ["PUNSUBSCRIBE", "ol*"]]
+        send(subscriptions, for: .subscription, &turn)
+        attemptCall(&turn)
     }
 
-    private func publish(_ turn: inout UserTurn) {
+    override func beginCall(_ turn: inout UserTurn) {
         guard let ticket = turn.nextCall() else { return }
         message = "message\(number).\(ticket.number)"
-        begin(&turn)
+        attemptCall(&turn)
     }
 
-    private func begin(_ turn: inout UserTurn) {
-        guard let message else { return }
-        turn.wake(after: .seconds(4))
-        guard parser != nil else { return turn.connect(to: member % turn.members) }
+    override func sendCall(_ turn: inout UserTurn) {
         missed = message
-        say(
-            [["MULTI"], ["SET", message, "1"], ["PUBLISH", Self.channel, message], ["EXEC"]],
-            [.nothing, .nothing, .nothing, .outcome], &turn)
+        queue(
+            [["MULTI"], ["SET", message, "1"], ["PUBLISH", Self.channel, message]], for: .nothing)
+        send([["EXEC"]], for: .outcome, &turn)
     }
 
-    private func say(_ commands: [[String]], _ replies: [Expected], _ turn: inout UserTurn) {
-        var bytes: [UInt8] = []
-        for command in commands { RequestWriter.append(command, to: &bytes) }
-        expected += replies
-        turn.send(bytes)
-    }
-
-    private func take(_ value: Value, _ turn: inout UserTurn) {
+    override func receive(_ value: Value, _ turn: inout UserTurn) {
         if case .push(let parts) = value, ["message", "pmessage"].contains(parts.first?.text) {
             return hear(parts.last?.text ?? "", &turn)
         }
-        guard !expected.isEmpty else {
-            return front.blame(
-                news: "\(value) to Pub/Sub client \(number)", instead: "no such reply")
-        }
-        switch expected.removeFirst() {
+        switch takePurpose() {
+        case nil:
+            front.blame(news: "\(value) to Pub/Sub client \(number)", instead: "no such reply")
         case .nothing: break
         case .subscription: if case .error = value { fail(&turn) }
         case .trace:
@@ -108,13 +73,13 @@ final class KVHerald: SimulatedUser {
         case .outcome:
             guard case .array = value else {
                 missed = nil
-                return end(isAcknowledged: false, &turn)
+                return endCall(isAcknowledged: false, &turn)
             }
-            say([["PING"]], [.barrier], &turn)
+            send([["PING"]], for: .barrier, &turn)
         case .barrier:
             if let missed, wasDeaf { front.blame(news: "silence", instead: missed) }
             wasDeaf = missed != nil
-            end(isAcknowledged: true, &turn)
+            endCall(isAcknowledged: true, &turn)
         }
     }
 
@@ -123,30 +88,22 @@ final class KVHerald: SimulatedUser {
         latest = heard
         if heard == missed { missed = nil }
         // Unless it is about to be sent away: then it hears no more.
-        if let missed, message == nil {
+        if let missed, !isCalling {
             front.blame(
                 news: "\(heard) and not \(missed), which was acknowledged",
                 instead: "both, in order")
         }
-        if random.next(below: 4) == 0 { say([["GET", heard]], [.trace], &turn) }
+        if random.next(below: 4) == 0 { send([["GET", heard]], for: .trace, &turn) }
     }
 
     /// Turns to another member: whether the message was published it may hear there.
-    private func fail(_ turn: inout UserTurn) {
-        turn.disconnect()
-        parser = nil
-        latest = nil
-        missed = nil
-        wasDeaf = false
-        expected.removeAll()
-        member += 1
-        if message != nil { end(isAcknowledged: false, &turn) }
+    override func fail(_ turn: inout UserTurn) {
+        (latest, missed, wasDeaf) = (nil, nil, false)
+        super.fail(&turn)
     }
 
-    private func end(isAcknowledged: Bool, _ turn: inout UserTurn) {
-        message = nil
-        turn.ended(isAcknowledged: isAcknowledged)
-        turn.rest()
+    override func report(_ found: String) {
+        front.blame(news: "\(found) to Pub/Sub client \(number)", instead: "replies")
     }
 }
 
@@ -172,10 +129,8 @@ extension KVFront {
     }
 
     fileprivate func blame(news found: String, instead expected: String) {
-        wrongAnswer =
-            wrongAnswer
-            ?? SimulationFailure(
-                property: "all who listen get the same messages in the same order", found: found,
-                expected: expected)
+        wrongAnswers.report(
+            "all who listen get the same messages in the same order", found: found,
+            expected: expected)
     }
 }

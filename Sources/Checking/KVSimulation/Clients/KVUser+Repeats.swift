@@ -10,23 +10,24 @@ extension KVUser {
     func takeProtected(_ value: Value, at place: Int, _ turn: inout UserTurn) {
         let call = open[place]
         sessions.answered(call.protection, call.acknowledges, value)
-        guard case .error(let text) = value else {
-            keepForRepeat(call, value)
-            return answer(value, to: place, &turn)
-        }
-        switch text.refusalCode {
-        case "NOSESSION":
-            guard case .number(let id, _) = call.protection else { fallthrough }
+        let hasNoSession: Bool = value.errorCode == "NOSESSION"
+        if hasNoSession, case .number(let id, _) = call.protection {
             // No attempt was executed: it may have another number in another session.
             sessions.end(id)
             open[place].isInDoubt = false
             open[place].protection = .awaitsSession
-        case "INDOUBT" where text.hasPrefix("INDOUBT the session has ended"):
+            return
+        }
+        if case .error(let text) = value,
+            hasNoSession || text.hasPrefix("INDOUBT the session has ended")
+        {
             if case .number(let id, _) = call.protection { sessions.end(id) }
-            end(place, nil, isUnknown: true, &turn)
-        case "INDOUBT": open[place].isInDoubt = true
-        case "CLUSTERDOWN", "BUSY", "LOADING", "NOSPACE", "OOM": break
-        default:
+            return end(place, nil, isUnknown: true, &turn)
+        }
+        switch AcceptedErrors.common.outcome(of: value) {
+        case .unknown: open[place].isInDoubt = true
+        case .notExecuted: break
+        case .reply:
             keepForRepeat(call, value)
             answer(value, to: place, &turn)
         }
@@ -55,12 +56,10 @@ extension KVUser {
     func compare(_ value: Value, with echo: Echo) {
         guard value != echo.answer, !tellsNothing(value) else { return }
         let words = echo.command.map { String(decoding: $0, as: UTF8.self) }
-        front.wrongAnswer =
-            front.wrongAnswer
-            ?? SimulationFailure(
-                property: "every reply to a repeat equals the first",
-                found: "\(value) to \(words.joined(separator: " ")) of user \(number)",
-                expected: "\(echo.answer), by \(echo.protection)")
+        front.wrongAnswers.report(
+            "every reply to a repeat equals the first",
+            found: "\(value) to \(words.joined(separator: " ")) of user \(number)",
+            expected: "\(echo.answer), by \(echo.protection)")
     }
 
     /// A number that was acknowledged is carried out no more, nor its reply known, as long as there is a session.
@@ -69,17 +68,15 @@ extension KVUser {
             if text.hasPrefix("ACKNOWLEDGED ") || tellsNothing(value) { return }
             if text.hasPrefix("NOSESSION ") { return sessions.end(id) }
         }
-        front.wrongAnswer =
-            front.wrongAnswer
-            ?? SimulationFailure(
-                property: "what is acknowledged is kept no more", found: "\(value)",
-                expected: "an ACKNOWLEDGED error for session \(id) of user \(number)")
+        front.wrongAnswers.report(
+            "what is acknowledged is kept no more", found: "\(value)",
+            expected: "an ACKNOWLEDGED error for session \(id) of user \(number)")
     }
 
     private func tellsNothing(_ value: Value) -> Bool {
         guard case .error(let text) = value else { return false }
-        return ["INDOUBT", "CLUSTERDOWN", "BUSY", "LOADING", "NOSPACE", "OOM"].contains {
-            text.hasPrefix($0 + " ")
-        }
+        // This compares the text itself, so the error of a skipped command or an unreadable value does not match.
+        let errors: AcceptedErrors = .common
+        return (errors.unknown + errors.refused).contains { text.hasPrefix($0 + " ") }
     }
 }

@@ -221,7 +221,7 @@ final class KVUser: SimulatedUser {
                 guard take(value, expected.removeFirst(), &turn) else { return }
             }
         } catch {
-            front.nonsense = front.nonsense ?? "to user \(number): \(error)"
+            front.invalidReplies.reportInvalidReply("to user \(number): \(error)")
         }
         if case .talking = state, expected.isEmpty { goOn(&turn) }
     }
@@ -313,8 +313,8 @@ final class KVUser: SimulatedUser {
     func answer(_ value: Value, to place: Int, _ turn: inout UserTurn) {
         guard let answer = KeyValueAnswer(value) else {
             let words = open[place].call.arguments.map { String(decoding: $0, as: UTF8.self) }
-            front.nonsense =
-                front.nonsense ?? "\(value) to \(words.joined(separator: " ")) of user \(number)"
+            front.invalidReplies.reportInvalidReply(
+                "\(value) to \(words.joined(separator: " ")) of user \(number)")
             return end(place, nil, isUnknown: true, &turn)
         }
         end(place, answer, isUnknown: false, &turn)

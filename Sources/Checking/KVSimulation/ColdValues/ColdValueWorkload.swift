@@ -51,7 +51,7 @@ final class ColdValueWorkload: CallSource {
             result.replies[0] == logged[position: 0]
         else { return }
         for (position, read) in reads.enumerated() {
-            guard case .reply(let reply) = CallResult.Outcome(result.replies[position]),
+            guard case .reply(let reply) = result.replies[position].outcome,
                 reply != logged[position: position]
             else { continue }
             violations.report(

@@ -131,8 +131,7 @@ internal
         guard let step = steps.first else { return }
         events.subscribe(on: random.one(of: cluster.nodeIDs), of: cluster)
         if connection?.isOpen != true {
-            connection = ClientConnection(
-                to: random.one(of: cluster.nodeIDs), kind: .proxy, in: cluster)
+            connection = cluster.connectToAnyNode(&random)
         }
         if !isUpgraded { attempts.metOldVersion = true }
         // With a cache of a few bytes, an operation on two large sets reads the disk for every element.
@@ -166,7 +165,7 @@ internal
             let target = map.groups.filter({ $0.id != map.owners[slot].group }).randomElement(
                 using: &random)
         else { return }
-        let admin: ClientConnection = ClientConnection(to: node, kind: .proxy, in: cluster)
+        let admin: ClientConnection = cluster.connect(to: node)
         admin.call([.move(slot, to: target.id)]) {
             [unowned admin] _ in admin.close()
         }
@@ -317,6 +316,6 @@ extension Value {
     }
 
     fileprivate var isTemporaryRefusal: Bool {
-        CallResult.Outcome(self) == .notExecuted && !isCausedByFault && !isRollback
+        outcome == .notExecuted && !isCausedByFault && !isRollback
     }
 }

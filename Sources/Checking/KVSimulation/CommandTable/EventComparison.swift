@@ -45,7 +45,7 @@ final class EventComparison {
     /// Subscribes on a node, unless there is a subscription.
     func subscribe(on node: MemberID, of cluster: ShardedCluster) {
         guard subscriber?.isOpen != true else { return }
-        let connection: ClientConnection = ClientConnection(to: node, kind: .proxy, in: cluster)
+        let connection: ClientConnection = cluster.connect(to: node)
         (subscriber, connectionCount) = (connection, connectionCount + 1)
         // A node that lags can deliver what an earlier connection has had. So each connection is checked by itself.
         check(isComplete: false, cluster.violations)

@@ -19,7 +19,7 @@ final class ReferenceStore {
         cluster = ShardedCluster(ClusterSettings(), profile)
         cluster.directory.start()
         cluster.callUntilServed([["SET", "started", "1"]])
-        connection = ClientConnection(to: cluster.nodeIDs[0], kind: .proxy, in: cluster)
+        connection = cluster.connect(to: cluster.nodeIDs[0])
     }
 
     var failure: SimulationFailure? { cluster.directory.failure }
@@ -41,8 +41,7 @@ final class ReferenceStore {
     /// - Returns: The subscriber's connection.
     func subscribe(_ commands: [[String]], _ receive: @escaping (Value) -> Void) -> ClientConnection
     {
-        let subscriber: ClientConnection = ClientConnection(
-            to: connection.node, kind: .proxy, in: cluster)
+        let subscriber: ClientConnection = cluster.connect(to: connection.node)
         subscriber.onEvent = receive
         cluster.call(commands, on: subscriber)
         return subscriber

@@ -184,8 +184,7 @@ final class RepairDrill {
     }
 
     private func call(_ command: [String]) -> [Value] {
-        let connection: ClientConnection = ClientConnection(
-            to: random.one(of: cluster.nodeIDs), kind: .proxy, in: cluster)
+        let connection: ClientConnection = cluster.connectToAnyNode(&random)
         defer { connection.close() }
         return cluster.call([command], on: connection)
     }

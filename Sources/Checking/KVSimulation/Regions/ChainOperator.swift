@@ -106,8 +106,7 @@ final class ChainOperator {
             connections[index]?.isBusy != true
         else { return }
         connections[index]?.close()
-        connections[index] = ClientConnection(
-            to: random.one(of: region.cluster.nodeIDs), kind: .proxy, in: region.cluster)
+        connections[index] = region.cluster.connectToAnyNode(&random)
         connections[index]?.call([["KV.REGION"] + arguments]) { _ in }
     }
 }

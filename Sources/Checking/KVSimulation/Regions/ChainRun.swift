@@ -120,8 +120,7 @@ final class ChainRun {
 
     /// Keeps writing to a cluster, whatever its role.
     private func write(to region: Region) {
-        let connection: ClientConnection = ClientConnection(
-            to: random.one(of: region.cluster.nodeIDs), kind: .proxy, in: region.cluster)
+        let connection: ClientConnection = region.cluster.connectToAnyNode(&random)
         connection.call([["INCR", random.one(of: Self.keys)]], timeout: .seconds(1)) {
             [weak self, unowned region] result in
             connection.close()
@@ -178,8 +177,7 @@ final class ChainRun {
             // A cluster that has had no answer yet may be electing its leaders.
             var replies: [Value] = []
             for _ in 0..<20 where !scheduler.isOver {
-                let connection: ClientConnection = ClientConnection(
-                    to: random.one(of: region.cluster.nodeIDs), kind: .proxy, in: region.cluster)
+                let connection: ClientConnection = region.cluster.connectToAnyNode(&random)
                 replies = region.cluster.call(writes, on: connection)
                 connection.close()
                 if replies.contains(where: { $0.integer != nil || $0.errorCode == "READONLY" }) {

@@ -107,8 +107,7 @@ final class RegionClients {
             let region: Region = random.one(of: regions)
             connections[user] = (
                 region,
-                ClientConnection(
-                    to: random.one(of: region.cluster.nodeIDs), kind: .proxy, in: region.cluster)
+                region.cluster.connectToAnyNode(&random)
             )
         }
         guard let (region, connection) = connections[user] else { return }
@@ -128,7 +127,7 @@ final class RegionClients {
             }
             let hasFailed: Bool = !result.isComplete || !errors.isEmpty
             if hasFailed && isHealed
-                || errors.contains(where: { CallResult.Outcome($0) == .reply($0) })
+                || errors.contains(where: AcceptedErrors.ofCalls.rejects)
             {
                 violations.report(
                     "clients get errors only for a cause",

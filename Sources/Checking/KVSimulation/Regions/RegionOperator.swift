@@ -115,8 +115,7 @@ final class RegionOperator {
 
     private func send(_ arguments: [String], to region: Region) {
         connection?.close()
-        connection = ClientConnection(
-            to: random.one(of: region.cluster.nodeIDs), kind: .proxy, in: region.cluster)
+        connection = region.cluster.connectToAnyNode(&random)
         connection?.call([["KV.REGION"] + arguments]) { [weak self] result in
             guard result.replies.first?.text?.hasPrefix("ERR the standby's first copy") == true
             else { return }

@@ -18,11 +18,11 @@ final class KVFront: SimulatedFront<VersionedStore> {
     /// has leapt: that ages tokens, and no client can know.
     var repeats: [OperationID] = []
     /// The first answer that no store could have given.
-    var nonsense: String?
+    let invalidReplies: Violations = Violations()
     /// The first thing that a user was told and must never be.
-    var wrongAnswer: SimulationFailure?
+    let wrongAnswers: Violations = Violations()
     /// The first wrong answer to a write that was sent again under a token. As with ``repeats``, a leap of time excuses it.
-    var wrongAnswerToRetry: SimulationFailure?
+    let wrongAnswersToRetries: Violations = Violations()
     /// What tellers have done.
     var transfers: [Int: KVTransfers] = [:]
     /// What heralds have heard.
@@ -117,7 +117,9 @@ final class KVFront: SimulatedFront<VersionedStore> {
         if profile.exceedCaches, number % 4 == 0, number == 0 || !profile.transact {
             return WorkloadUser(number: number, workloads: coldValues, random: random)
         }
-        if profile.operate, number == 2 { return KVOperator(front: self, random: random) }
+        if profile.operate, number == 2 {
+            return KVOperator(number: number, front: self, random: random)
+        }
         if profile.transact, number % 2 == 0 {
             return KVTeller(number: number, front: self, random: random)
         }
@@ -169,14 +171,9 @@ final class KVFront: SimulatedFront<VersionedStore> {
     }
 
     override func verdict() -> SimulationFailure? {
-        if let nonsense {
-            return SimulationFailure(
-                property: "answers are those of a store", found: nonsense,
-                expected: "a valid reply to the command")
-        }
-        if let wrongAnswer { return wrongAnswer }
+        if let violation = invalidReplies.first ?? wrongAnswers.first { return violation }
         let hasTimeLeapt: Bool = timeBounds.early >= .seconds(3)
-        if let wrongAnswerToRetry, !hasTimeLeapt { return wrongAnswerToRetry }
+        if let violation = wrongAnswersToRetries.first, !hasTimeLeapt { return violation }
         if let violation = workloads.verdict() ?? coldValues.violations.first { return violation }
         if let caching {
             reportCoverage(caching.coverage.counts)

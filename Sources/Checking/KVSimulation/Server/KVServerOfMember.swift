@@ -74,7 +74,7 @@ final class KVServerOfMember: SimulatedServer<VersionedStore>, EventLoopServer {
         }
         let failure: SimulationFailure? = lostValues.check(
             outputs, isDamagedSoleVoter: node?.isDamagedSoleVoter == true)
-        front.wrongAnswer = front.wrongAnswer ?? failure
+        if let failure { front.wrongAnswers.report(failure) }
         return outputs
     }
 
@@ -98,12 +98,10 @@ final class KVServerOfMember: SimulatedServer<VersionedStore>, EventLoopServer {
         guard nextDeadline == nil, node?.isIdle == true, !monitor.hasWaitWithoutTimeout,
             !gateway.frontEnds.allSatisfy(\.isIdle)
         else { return }
-        front.wrongAnswer =
-            front.wrongAnswer
-            ?? SimulationFailure(
-                property: "a gateway that sleeps owes no reply",
-                found: "an unanswered request with \(threads.threadCount) I/O threads",
-                expected: "a deadline, an urgent batch or a pending call of the node")
+        front.wrongAnswers.report(
+            "a gateway that sleeps owes no reply",
+            found: "an unanswered request with \(threads.threadCount) I/O threads",
+            expected: "a deadline, an urgent batch or a pending call of the node")
     }
 
     override var isIdle: Bool { threads.isIdle }

@@ -165,7 +165,7 @@ final class TransactionWorkload {
         let commands = [["WATCH"] + keys] + reads.map(\.command)
         return ClientCall(database: database, commands: commands) { [self] result in
             guard result.isComplete else { return nil }
-            guard result.replies.allSatisfy({ CallResult.Outcome($0) == .reply($0) }) else {
+            guard result.replies.allSatisfy({ $0.outcome == .reply($0) }) else {
                 return ClientCall(database: database, commands: [["UNWATCH"]]) { _ in nil }
             }
             var transaction = begun

@@ -32,18 +32,6 @@ struct CallResult {
         case notExecuted
         /// The command may take effect at any time, or never.
         case unknown
-
-        init(_ reply: Value) {
-            self =
-                switch reply.errorCode {
-                case "INDOUBT", "REPLYGONE": .unknown
-                case "BUSY", "CLUSTERDOWN", "EXECABORT", "LOADING", "MOVED", "NOSPACE", "OOM",
-                    "READONLY",
-                    "TRYAGAIN":
-                    .notExecuted
-                case _: .reply(reply)
-                }
-        }
     }
 
     let replies: [Value]
@@ -54,7 +42,7 @@ struct CallResult {
     /// The outcome of the last command.
     var outcome: Outcome {
         guard isComplete, let last = replies.last else { return .unknown }
-        return Outcome(last)
+        return last.outcome
     }
 }
 
@@ -75,8 +63,18 @@ final class Violations {
     weak var scheduler: Scheduler?
 
     func report(_ property: String, found: String, expected: String) {
-        first = first ?? SimulationFailure(property: property, found: found, expected: expected)
+        report(SimulationFailure(property: property, found: found, expected: expected))
+    }
+
+    func report(_ failure: SimulationFailure) {
+        first = first ?? failure
         if let first { scheduler?.fail(first) }
+    }
+
+    /// Reports a reply that no store could have given.
+    func reportInvalidReply(_ found: String) {
+        report(
+            "answers are those of a store", found: found, expected: "a valid reply to the command")
     }
 }
 
@@ -86,6 +84,9 @@ extension Value {
         guard case .error(let text) = self else { return nil }
         return String(text.refusalCode)
     }
+
+    /// What this reply to a ``ClientCall`` says about its command.
+    var outcome: CallResult.Outcome { AcceptedErrors.ofCalls.outcome(of: self) }
 
     /// The texts of an array's elements.
     var texts: [String] { elements?.map(\.outline) ?? [] }

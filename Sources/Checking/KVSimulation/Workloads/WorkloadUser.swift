@@ -5,7 +5,7 @@ import Raft
 import RaftSimulation
 
 /// A user that owns one connection, and makes the calls of a ``CallSource`` on it one after the other.
-final class WorkloadUser: SimulatedUser {
+final class WorkloadUser: ConnectedUser<Never> {
     private enum State {
         case resting
         /// Waits for the connection and its `CLIENT ID`. It has tried this many members.
@@ -14,13 +14,8 @@ final class WorkloadUser: SimulatedUser {
         case calling(ClientCall, sent: Int)
     }
 
-    private let number: Int
     private let workloads: any CallSource
-    private var random: SplitMix64
     private var state = State.resting
-    private var member: Int
-    /// nil without a connection.
-    private var parser: ReplyParser?
     private var clientID: UInt64 = 0
     private var monitor: WaitMonitor?
     private var database: UInt8 = 0
@@ -29,39 +24,23 @@ final class WorkloadUser: SimulatedUser {
     private var replies: [Value] = []
 
     init(number: Int, workloads: any CallSource, random: SplitMix64) {
-        self.number = number
         self.workloads = workloads
-        self.random = random
-        member = number
+        super.init(number: number, random: random)
     }
 
-    func take(_ event: UserEvent, _ turn: inout UserTurn) {
-        switch event {
-        case .started: rest(&turn)
-        case .woken: wake(&turn)
-        case .connected:
-            parser = ReplyParser()
-            monitor = workloads.monitor(ofMemberAt: member)
-            send([["CLIENT", "ID"]], &turn)
-        case .refused, .disconnected: fail(&turn)
-        case .received(let bytes):
-            parser?.append(bytes)
-            do throws(ReplyError) {
-                while let reply = try parser?.next() { take(reply, &turn) }
-            } catch {
-                report("\(error)")
-            }
-        }
+    override func connected(_ turn: inout UserTurn) {
+        monitor = workloads.monitor(ofMemberAt: member)
+        send([["CLIENT", "ID"]], &turn)
     }
 
-    private func wake(_ turn: inout UserTurn) {
+    override func wake(_ turn: inout UserTurn) {
         switch state {
         case .resting:
             guard let ticket = turn.nextCall() else { return }
             random = ticket.random
             let next =
                 workloads.member(for: number, after: member, at: turn.now, &random) % turn.members
-            if next == member, parser != nil { return begin(&turn) }
+            if next == member, isConnected { return begin(&turn) }
             member = next
             connect(attempts: 1, &turn)
         case .calling(let call, let sent) where sent < call.commands.count:
@@ -72,7 +51,7 @@ final class WorkloadUser: SimulatedUser {
 
     private func connect(attempts: Int, _ turn: inout UserTurn) {
         state = .connecting(attempts: attempts)
-        parser = nil
+        forgetConnection()
         database = 0
         isSelecting = false
         turn.connect(to: member)
@@ -100,13 +79,7 @@ final class WorkloadUser: SimulatedUser {
         turn.wake(after: end < call.commands.count ? call.gap ?? call.timeout : call.timeout)
     }
 
-    private func send(_ commands: [[String]], _ turn: inout UserTurn) {
-        var bytes: [UInt8] = []
-        for command in commands { RequestWriter.append(command, to: &bytes) }
-        turn.send(bytes)
-    }
-
-    private func take(_ reply: Value, _ turn: inout UserTurn) {
+    override func receive(_ reply: Value, _ turn: inout UserTurn) {
         switch state {
         case .resting: report("\(reply) without a request")
         case .connecting:
@@ -123,14 +96,13 @@ final class WorkloadUser: SimulatedUser {
             let next = call.finish(result)
             guard case .reply = result.outcome else { return giveUp(&turn) }
             if let next { return start(next, &turn) }
-            turn.ended(isAcknowledged: true)
-            rest(&turn)
+            endCall(isAcknowledged: true, &turn)
         }
     }
 
-    private func fail(_ turn: inout UserTurn) {
+    override func fail(_ turn: inout UserTurn) {
         switch state {
-        case .resting: parser = nil
+        case .resting: forgetConnection()
         case .connecting(let attempts):
             guard attempts < min(3, turn.members) else { return giveUp(&turn) }
             member = (member + 1) % turn.members
@@ -142,21 +114,17 @@ final class WorkloadUser: SimulatedUser {
     }
 
     private func giveUp(_ turn: inout UserTurn) {
-        turn.disconnect()
-        parser = nil
-        member = (member + 1) % turn.members
-        turn.ended(isAcknowledged: false)
-        rest(&turn)
+        leaveMember(&turn)
+        member %= turn.members
+        endCall(isAcknowledged: false, &turn)
     }
 
-    private func rest(_ turn: inout UserTurn) {
+    override func rest(_ turn: inout UserTurn) {
         state = .resting
         turn.wake(after: workloads.pause(for: number, at: turn.now, &random))
     }
 
-    private func report(_ found: String) {
-        workloads.violations.report(
-            "answers are those of a store", found: "\(found), at workload client \(number)",
-            expected: "a valid reply to the command")
+    override func report(_ found: String) {
+        workloads.violations.reportInvalidReply("\(found), at workload client \(number)")
     }
 }

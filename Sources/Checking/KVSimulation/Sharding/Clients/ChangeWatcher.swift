@@ -44,8 +44,8 @@ final class ChangeWatcher {
     }
 
     func connect() {
-        let connection: ClientConnection = ClientConnection(
-            to: random.one(of: workloads.servingNodes), kind: .proxy, in: cluster)
+        let connection: ClientConnection = cluster.connect(
+            to: random.one(of: workloads.servingNodes))
         self.connection = connection
         expectWholeTransactions()
         connection.onEvent = { [weak self] in self?.receive($0) }
@@ -132,8 +132,8 @@ final class BlockedClient {
     }
 
     func block() {
-        let connection: ClientConnection = ClientConnection(
-            to: random.one(of: workloads.servingNodes), kind: .proxy, in: cluster)
+        let connection: ClientConnection = cluster.connect(
+            to: random.one(of: workloads.servingNodes))
         let others: [String] =
             cluster.acceptsAnyKeys(connection.node)
             ? ["empty" + random.one(of: ShardedWorkloads.tags)] : []

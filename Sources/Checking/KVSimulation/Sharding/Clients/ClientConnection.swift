@@ -144,6 +144,15 @@ final class ClientConnection {
 }
 
 extension ShardedCluster {
+    /// Opens a connection to a node's proxy port.
+    func connect(to node: MemberID) -> ClientConnection {
+        ClientConnection(to: node, kind: .proxy, in: self)
+    }
+
+    func connectToAnyNode(_ random: inout SplitMix64) -> ClientConnection {
+        connect(to: random.one(of: nodeIDs))
+    }
+
     /// Sends a pipeline, and runs the cluster until it has been answered.
     /// - Returns: The replies, which are fewer if the connection has ended.
     @discardableResult
@@ -166,8 +175,7 @@ extension ShardedCluster {
         let end: MonotonicTime = scheduler.now + .seconds(20)
         var (served, replies): ([Value], [Value]) = ([], [])
         while scheduler.now < end, !scheduler.isOver {
-            let connection: ClientConnection = ClientConnection(
-                to: node ?? nodeIDs[0], kind: .proxy, in: self)
+            let connection: ClientConnection = connect(to: node ?? nodeIDs[0])
             replies = call(Array(commands.dropFirst(served.count)), in: database, on: connection)
             connection.close()
             served += replies.prefix { $0.errorCode == nil }

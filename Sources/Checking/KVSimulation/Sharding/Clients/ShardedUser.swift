@@ -9,6 +9,8 @@ internal import RaftSimulation
 ///
 /// A cluster client follows `MOVED`. A proxy client stays with one node until that fails it.
 final class ShardedUser {
+    private static let errors: AcceptedErrors = .common.adding(refused: ["TRYAGAIN"])
+
     private let number: Int
     private let kind: FrontEnd.Kind
     private unowned let cluster: ShardedCluster
@@ -100,10 +102,7 @@ final class ShardedUser {
                 { MemberID($0) }
             } else if !isForbidden {
                 failure = reply.text
-                isForbidden = ![
-                    "INDOUBT", "CLUSTERDOWN", "TRYAGAIN", "LOADING", "BUSY", "NOSPACE", "OOM",
-                ]
-                .contains(code)
+                isForbidden = Self.errors.rejects(reply)
             }
         }
         guard let failure else {

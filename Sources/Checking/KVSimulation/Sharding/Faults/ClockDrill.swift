@@ -107,8 +107,7 @@ final class ClockDrill {
     }
 
     private func change(_ command: [String]) -> Bool {
-        let connection: ClientConnection = ClientConnection(
-            to: cluster.nodeIDs[0], kind: .proxy, in: cluster)
+        let connection: ClientConnection = cluster.connect(to: cluster.nodeIDs[0])
         defer { connection.close() }
         let reply: Value? = cluster.call([command], on: connection).first
         return SettlementChecker(cluster: cluster).settle(

@@ -61,8 +61,7 @@ final class ClusterOperator {
             cluster.findings.reach(.commandWhileNodeDown)
         }
         let waits: Bool = commands.count == 1 || random.isOne(in: 2)
-        let connection: ClientConnection = ClientConnection(
-            to: random.one(of: cluster.nodeIDs), kind: .proxy, in: cluster)
+        let connection: ClientConnection = cluster.connectToAnyNode(&random)
         connection.call([command], timeout: .seconds(1)) { [weak self, unowned connection] result in
             connection.close()
             if command.starts(with: ["KV.MEMBER", "REMOVE"]),

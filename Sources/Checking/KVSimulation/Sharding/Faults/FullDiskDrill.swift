@@ -60,8 +60,7 @@ final class FullDiskDrill {
     private func succeeds(_ command: [String], withinSeconds seconds: UInt64) -> Bool {
         let end: MonotonicTime = cluster.scheduler.now + .seconds(seconds)
         while cluster.scheduler.now < end, !cluster.scheduler.isOver {
-            let connection: ClientConnection = ClientConnection(
-                to: cluster.nodeIDs[0], kind: .proxy, in: cluster)
+            let connection: ClientConnection = cluster.connect(to: cluster.nodeIDs[0])
             defer { connection.close() }
             lastError =
                 (cluster.call([command], on: connection).first ?? .error("TIMEOUT")).errorCode

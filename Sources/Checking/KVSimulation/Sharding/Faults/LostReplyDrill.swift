@@ -31,8 +31,7 @@ struct LostReplyDrill {
         let all: [String] = ShardedWorkloads.tags.map { "decided" + $0 }
         guard let other = all.first(where: { owner(of: $0) != owner(of: all[0]) }) else { return }
         let keys: [String] = [all[0], other]
-        let connection: ClientConnection = ClientConnection(
-            to: cluster.nodeIDs[0], kind: .proxy, in: cluster)
+        let connection: ClientConnection = cluster.connect(to: cluster.nodeIDs[0])
         timeouts.isActive = true
         timeouts.aimOutageAtCommit()
         let commands: [[String]] = ClientCall.transaction(keys.map { ["INCR", $0] })
@@ -60,7 +59,7 @@ struct LostReplyDrill {
                 cluster.processes[node]?.sever(from: replica.nodeID)
                 cluster.processes[replica.nodeID]?.sever(from: node)
             }
-            let connection: ClientConnection = ClientConnection(to: node, kind: .proxy, in: cluster)
+            let connection: ClientConnection = cluster.connect(to: node)
             let replies: [Value] = (0..<3).map { _ in
                 defer { cluster.scheduler.run(for: .milliseconds(200)) }
                 return cluster.call([["INCR", key]], on: connection).first
@@ -81,7 +80,7 @@ struct LostReplyDrill {
     /// - Parameter replies: One for each request that increments the key.
     private func expectCount(of key: String, after replies: [Value]) {
         let least: Int = replies.count { $0.errorCode == nil }
-        let most: Int = least + replies.count { CallResult.Outcome($0) == .unknown }
+        let most: Int = least + replies.count { $0.outcome == .unknown }
         let count: Int = checker.query(["GET", key]).text.flatMap { Int($0) } ?? 0
         guard !cluster.scheduler.isOver, !(least...most).contains(count) else { return }
         cluster.violations.report(

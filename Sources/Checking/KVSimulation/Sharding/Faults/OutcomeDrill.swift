@@ -128,7 +128,7 @@ final class OutcomeDrill {
     }
 
     private func expect(_ reply: Value, to command: String, isDone: Bool, isUntouched: Bool) {
-        guard CallResult.Outcome(reply) != .unknown,
+        guard reply.outcome != .unknown,
             !(reply.errorCode == nil ? isDone : isUntouched)
         else { return }
         cluster.violations.report(

@@ -48,7 +48,7 @@ final class CacheWorkload: FeatureClient {
             for (position, key) in zip(1..., written) {
                 values["\(key) in database \(database)", default: PossibleValues()].record(
                     value,
-                    result.replies.dropFirst(position).first.map(CallResult.Outcome.init)
+                    result.replies.dropFirst(position).first?.outcome
                         ?? .unknown)
             }
         }

@@ -70,7 +70,7 @@ class FeatureClient {
     /// Reports an error that no fault explains.
     final func expectOnlyRefusals(in result: CallResult, of commands: [[String]]) {
         for reply in result.replies.flatMap({ $0.elements ?? [$0] })
-        where reply.errorCode != nil && CallResult.Outcome(reply) == .reply(reply) {
+        where AcceptedErrors.ofCalls.rejects(reply) {
             cluster.violations.report(
                 "clients get errors only for a cause", found: "\(reply) for \(commands)",
                 expected: "a reply, or during faults an error that allows a retry")

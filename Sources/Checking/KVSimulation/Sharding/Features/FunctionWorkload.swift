@@ -50,7 +50,7 @@ final class FunctionWorkload: FeatureClient {
     ) {
         send(ShardedWorkloads.tags.map { command + ["1", "runs\($0)"] }, on: connection) {
             [unowned self] result in
-            for case .reply(let reply) in result.replies.map(CallResult.Outcome.init) {
+            for case .reply(let reply) in result.replies.map(\.outcome) {
                 guard !versions.allows(reply.outline) else {
                     cluster.findings.exercise(.scripts)
                     continue

@@ -63,7 +63,7 @@ final class PermissionWorkload: FeatureClient {
         send([["AUTH", "app", "secret"]] + probes, on: connection) { [unowned self] result in
             // A node that lags may not know the user yet.
             guard result.replies.first?.text == "OK" else { return }
-            for case .reply(let reply) in result.replies.dropFirst().map(CallResult.Outcome.init) {
+            for case .reply(let reply) in result.replies.dropFirst().map(\.outcome) {
                 if reply.text?.hasPrefix("NOPERM this user's permissions changed") == true {
                     continue
                 }

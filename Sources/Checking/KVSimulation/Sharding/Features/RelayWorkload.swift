@@ -23,7 +23,7 @@ final class RelayWorkload: FeatureClient {
         }
         send(commands, on: connect()) { [unowned self] result in
             for (command, reply) in zip(commands, result.replies)
-            where CallResult.Outcome(reply) == .notExecuted {
+            where reply.outcome == .notExecuted {
                 refused.insert(command[4])
             }
         }
@@ -37,8 +37,7 @@ final class RelayWorkload: FeatureClient {
     }
 
     private func subscribe() {
-        let connection: ClientConnection = ClientConnection(
-            to: random.one(of: cluster.nodeIDs), kind: .proxy, in: cluster)
+        let connection: ClientConnection = cluster.connectToAnyNode(&random)
         var received: Set<String> = []
         connection.onEvent = { [weak self] event in
             let message: String = event[position: 3].outline

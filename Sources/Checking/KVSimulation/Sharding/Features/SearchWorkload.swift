@@ -31,7 +31,7 @@ final class SearchWorkload: FeatureClient {
         let set: [String] = ["HSET", key, "n", version, "color", random.one(of: Self.colors)]
         send([set] + changeVolatileKey(), on: connect()) { [unowned self] result in
             let outcome: CallResult.Outcome =
-                result.replies.first.map(CallResult.Outcome.init) ?? .unknown
+                result.replies.first?.outcome ?? .unknown
             versions[key, default: PossibleValues()].record(version, outcome)
             verify(on: connect(random.isOne(in: 2) ? .proxy : .client))
         }

@@ -76,7 +76,7 @@ final class LongReadWorkload: FeatureClient {
 
     private func check(_ results: [(Inventory.Read, Value)], since first: Int, isAtomic: Bool) {
         var versions: [Int] = acknowledged[first...] + unknown
-        for (read, reply) in results where CallResult.Outcome(reply) == .reply(reply) {
+        for (read, reply) in results where reply.outcome == .reply(reply) {
             if read.isQuery, reply.errorCode != nil, !isIndexEverywhere { continue }
             let rows: [String] = Inventory.rows(of: reply, to: read)
             let scans: [[String]] = versions.map { Inventory(version: $0, tags: tags).scan(read) }

@@ -171,7 +171,7 @@ final class ListWorkload {
         lists[list, default: Elements()].keys[command[2]] = command[1]
         if let length = reply.integer {
             lists[list]?.lengths[command[2]] = Int(length)
-        } else if CallResult.Outcome(reply) == .notExecuted {
+        } else if reply.outcome == .notExecuted {
             lists[list]?.refused.insert(command[2])
         }
     }
