@@ -16,7 +16,7 @@ import Testing
         let client = harness.connect()
         harness.machineVersion = .init(UInt32(version))
         let ticket = try routedTicket(of: client)
-        if hasChain { harness.backEnd.locks.beginChain(of: ticket.client) }
+        if hasChain { LockQueue(harness.backEnd.member).beginChain(of: ticket.client) }
         let command = LogCommand(
             id: Transaction.command, readConsistency: nil, makesDataGrow: false, expands: false,
             hasScripts: false)

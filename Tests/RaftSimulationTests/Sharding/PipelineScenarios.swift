@@ -39,7 +39,8 @@ struct PipelineScenarios {
         var replies: [String]?
         script.connect(to: coordinator).call(increments) { replies = $0.replies.map(\.outline) }
         try script.run {
-            script.cluster.leader(of: script.target)?.backEnd?.locks.table?.hasLocks
+            script.cluster.leader(of: script.target)?.backEnd?.service?.admission.locks.table?
+                .hasLocks
                 == true
         }
         return { [script] in

@@ -4,7 +4,8 @@ internal import KVStateMachine
 internal import Raft
 
 extension ReplicaStanding {
-    init(_ status: NodeStatus, of group: GroupNumber, _ state: MemberState) {
+    init(_ status: NodeStatus, of group: GroupNumber, _ backEnd: BackEnd) {
+        let state: MemberState = backEnd.member
         self.init(member: status.member)
         (commitIndex, appliedIndex) = (status.commitIndex.rawValue, status.appliedIndex.rawValue)
         isDiskFull = status.isDiskFull
@@ -17,7 +18,7 @@ extension ReplicaStanding {
         missingLinks = status.health.missingLinks.map {
             HealthSummary.Link(sender: node($0.sender), receiver: node($0.receiver))
         }
-        if state.maintenance?.isStopping == true {
+        if backEnd.agent?.maintenance.isStopping == true {
             problem = "is shutting down"
         } else if state.isHalted {
             problem = "is halted at a command that crashes it"

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import KVShipping
+internal import KVShipping
 internal import KVStateMachine
-package import Raft
+internal import Raft
 
 /// A group's answer to a ``StandbyOrder``.
 struct StandbyProgress: Codable, Equatable, Sendable {

@@ -142,7 +142,7 @@ final class GroupResponder {
                 keyCount: store.totalCount, slots: store.slots,
                 awaitsIndexes: !member.isHalted
                     && (!backEnd.hasCaughtUp || member.indexes.status.isRestoring),
-                standing: ReplicaStanding(status, of: group, member))
+                standing: ReplicaStanding(status, of: group, backEnd))
         }
         return .bytes(.encoding(state))
     }

@@ -14,7 +14,7 @@ final class GroupService: ShardObserver {
     private let backEnd: BackEnd
     private let switchboard: Switchboard
     private let inbox: Inbox<GroupMessage>
-    private let admission: GroupAdmission
+    let admission: GroupAdmission
     private let mover: SlotMover
     let resolver: TransactionResolver
     let follower: LogFollower
