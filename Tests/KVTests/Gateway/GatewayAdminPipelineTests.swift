@@ -49,6 +49,13 @@ import Testing
         #expect(many.batches == one.batches && many.reads == one.reads)
     }
 
+    @Test func `share a read among at most four INFO in a row`() {
+        let one = run(["INFO cluster"])
+        let many = run(Array(repeating: "INFO cluster", count: 9))
+        #expect(many.answer == Array(repeating: one.answer, count: 9).joined(separator: "|"))
+        #expect(many.reads == 3 * one.reads)
+    }
+
     @Test func `share a batch when they differ, and take effect in order`() {
         let result = run([
             "CONFIG SET slowlog-max-len 5", "CONFIG GET slowlog-max-len", "PING",

@@ -28,6 +28,18 @@ extension Connection {
             then: transaction.isCapturingReply ? .insertIntoTransaction : effect)
     }
 
+    /// Sends `INFO` in the same way. It changes nothing, so a few in a row may be in flight, and share a round trip.
+    func askInfo(_ arguments: RequestArguments) -> Step {
+        let limit: Int32 = lastInfoReply == replies.lastNumber ? 4 : 1
+        guard replies.adminCounts.all < limit, limitedOutputBytes < context.options.assuredBytes
+        else { return .wait }
+        calls.note(.asked)
+        defer { lastInfoReply = replies.lastNumber }
+        return send(
+            .admin(.info(InfoSections(arguments), info.view)), .admin,
+            then: transaction.isCapturingReply ? .insertIntoTransaction : nil)
+    }
+
     /// Sends an admin request that the back end answers as soon as it starts, and on which the front end's handling of
     /// later commands does not depend. Any number of them travel in one batch, and the back end keeps their order.
     func batch(_ request: AdminRequest, _ arguments: RequestArguments) -> Step {

@@ -32,6 +32,8 @@ final class Connection {
     var modes = ConnectionModes()
     var redirection: Redirection = .none
     var exportOptions: ExportOptions = ExportOptions()
+    /// The number of the reply to the latest `INFO`.
+    var lastInfoReply: UInt32?
     /// nil unless the cluster is sharded.
     var routing: (any ConnectionRouting)?
     /// nil unless the connection waits for its client to read, or has input that was read ahead.

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import SwiftRaftSupport
+
 /// Owns the `WATCH` commands of one connection whose revisions have not arrived.
 struct PendingWatches {
     /// One `WATCH`.
@@ -12,8 +14,8 @@ struct PendingWatches {
 
     /// The memory of their keys.
     private(set) var byteCount: Int = 0
-    /// By the number of the reply. Only looked up.
-    private var watches: [UInt32: Watch] = [:]
+    /// In the order of their reply numbers. A watch is nil if its reply has arrived before an earlier one.
+    private var watches: Queue<(reply: UInt32, watch: Watch?)> = Queue()
     /// The watches of earlier generations are cancelled.
     private var generation: UInt32 = 0
 
@@ -22,8 +24,9 @@ struct PendingWatches {
     /// - Parameter count: The memory of the keys, which is more than 0.
     mutating func add(_ keys: [[UInt8]], in database: UInt8, byteCount count: Int, as reply: UInt32)
     {
-        watches[reply] = Watch(
-            keys: keys, database: database, byteCount: count, generation: generation)
+        watches.append(
+            (reply, Watch(keys: keys, database: database, byteCount: count, generation: generation))
+        )
         byteCount += count
     }
 
@@ -32,9 +35,27 @@ struct PendingWatches {
 
     /// Returns nil if the reply is not that of a `WATCH`.
     mutating func remove(_ reply: UInt32) -> (watch: Watch, isCancelled: Bool)? {
-        guard !isEmpty, let watch = watches.removeValue(forKey: reply) else { return nil }
+        guard let index = index(of: reply), let watch = watches[index].watch.take() else {
+            return nil
+        }
         byteCount -= watch.byteCount
-        if isEmpty, watches.capacity > 16 { watches = [:] }
+        while !watches.isEmpty, watches[0].watch == nil { watches.removeFirst(1) }
+        if isEmpty { watches = Queue() }
         return (watch, watch.generation != generation)
+    }
+
+    /// Reply numbers wrap around, so the binary search compares their distances from the oldest.
+    private func index(of reply: UInt32) -> Int? {
+        guard !isEmpty else { return nil }
+        let oldest: UInt32 = watches[0].reply
+        var rest: Range<Int> = 0..<watches.count
+        var index: Int = 0
+        while watches[index].reply != reply {
+            let isBefore: Bool = watches[index].reply &- oldest < reply &- oldest
+            rest = isBefore ? index + 1..<rest.upperBound : rest.lowerBound..<index
+            guard !rest.isEmpty else { return nil }
+            index = rest.lowerBound + rest.count / 2
+        }
+        return index
     }
 }

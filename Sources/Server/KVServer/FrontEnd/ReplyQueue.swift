@@ -58,7 +58,7 @@ struct ReplyQueue {
     /// The number of owed replies to commands that may be in the log. A read has to stay behind those.
     private(set) var logCommandCount = 0
     /// The number of awaited replies to admin requests, and how many of those are batched.
-    private var adminCounts: (all: Int32, batched: Int32) = (0, 0)
+    private(set) var adminCounts: (all: Int32, batched: Int32) = (0, 0)
 
     /// A ring: the slot of reply n is at n modulo the count, which is a power of two.
     private var slots: [Slot] = []

@@ -70,12 +70,17 @@ struct LatencyMonitor {
         let bars: [String] = own.spikes.suffix(20).map { spike in
             let label: String = "\(now / 1000 - spike.time) s ago"
             let width: Int = max(1, Int(spike.milliseconds * 50 / high))
-            return String(repeating: " ", count: max(0, 13 - label.count)) + label + " "
-                + String(repeating: "#", count: width) + " \(spike.milliseconds) ms\n"
+            return Self.line(of: " ", max(0, 13 - label.utf8.count)) + label + " "
+                + Self.line(of: "#", width) + " \(spike.milliseconds) ms\n"
         }
         return
             "\(event.rawValue) - high \(high) ms, low \(low) ms (all time high \(own.record) ms)\n"
-            + String(repeating: "-", count: 80) + "\n" + bars.joined()
+            + Self.line(of: "-", 80) + "\n" + bars.joined()
+    }
+
+    /// `String(repeating:count:)` appends the characters one by one, which takes half of the time of a graph.
+    private static func line(of character: Unicode.Scalar, _ count: Int) -> String {
+        String(decoding: [UInt8](repeating: UInt8(ascii: character), count: count), as: UTF8.self)
     }
 
     /// The reply to `LATENCY DOCTOR`.

@@ -90,13 +90,13 @@ final class ReadBatcher {
         /// True if it is counted in ``ClientReads/count``.
         let isOrdered: Bool
         let run: (borrowing KVStore) -> Void
-        let fail: (ReadError) -> Void
-        /// Set if the request is refused when its permissions change.
+        let fail: ((ReadError) -> Void)?
+        /// Set without ``fail``. The request is then refused if the read fails or its permissions change.
         var ticket: Ticket?
 
         init(
             _ client: Client, isOrdered: Bool, _ run: @escaping (borrowing KVStore) -> Void,
-            _ fail: @escaping (ReadError) -> Void
+            _ fail: ((ReadError) -> Void)?
         ) {
             self.client = client
             self.isOrdered = isOrdered
@@ -144,8 +144,7 @@ final class ReadBatcher {
         run: @escaping (borrowing KVStore) -> Void, fail: ((ReadError) -> Void)? = nil
     ) {
         let batch = batch(ticket.client.reads.add(wanting: consistency, in: pending.nextNumber))
-        let task: ReadTask = ReadTask(
-            ticket.client, isOrdered: true, run, fail ?? { ticket.refuse($0.replyText) })
+        let task: ReadTask = ReadTask(ticket.client, isOrdered: true, run, fail)
         if fail == nil { task.ticket = ticket }
         batch.queries.append(.task(task))
         batch.inFlightBytes += byteCount
@@ -333,7 +332,10 @@ final class ReadBatcher {
         for query in batch.queries {
             switch query {
             case .command(_, _, let ticket): answerer.fail(ticket, error)
-            case .task(let task): if task.begin() { task.fail(error) }
+            case .task(let task):
+                guard task.begin() else { continue }
+                task.fail?(error)
+                task.ticket?.refuse(error.replyText)
             }
         }
         finish(batch)

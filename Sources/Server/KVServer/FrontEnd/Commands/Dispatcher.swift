@@ -203,7 +203,7 @@ enum Dispatcher {
         case .command: return CommandCommands.command(arguments, on: connection)
         case .config: return ConfigCommands.config(arguments, on: connection)
         case .acl: return ACLCommands.acl(arguments, on: connection)
-        case .info: return connection.ask(.info(InfoSections(arguments), connection.info.view))
+        case .info: return connection.askInfo(arguments)
         case .operations(let command):
             return OperatorCommands.run(command, id, arguments, on: connection)
         case .time: return connection.ask(.time)
