@@ -152,21 +152,31 @@ let store: [Target] = [
         ]),
 ]
 
-/// The parts of kvd: log shipping, the Redis protocol, the HTTP API, and backups.
+/// The parts of kvd: log shipping, the Redis protocol, sharding, the HTTP API, and backups.
 let server: [Target] = [
     module("KVShipping", in: "Server/KVShipping", uses: ["KVStateMachine", "Raft"]),
     module(
-        "KVServer", in: "Server/KVServer",
+        "KVGateway", in: "Server/KVGateway",
         uses: [
             "KVShipping", "KVStateMachine", "Raft", "RESP", "SwiftRaftNumerics", "SwiftRaftSupport",
-        ],
+        ], strict + unchecked),
+    module(
+        "KVRouting", in: "Server/KVRouting",
+        uses: ["KVGateway", "KVShipping", "KVStateMachine", "Raft", "RESP", "SwiftRaftNumerics"],
         strict + unchecked),
+    module(
+        "KVControl", in: "Server/KVControl",
+        uses: [
+            "KVGateway", "KVRouting", "KVShipping", "KVStateMachine", "Raft", "RESP",
+            "SwiftRaftNumerics",
+        ], strict + unchecked),
     // The dashboard's files as C arrays. `embedInCode` would write Swift array literals, which compile very slowly.
     .target(name: "CKVWebAssets", path: "Sources/Server/KVWeb/Assets", sources: ["assets.c"]),
     module(
         "KVWeb", in: "Server/KVWeb",
         uses: [
-            "CKVWebAssets", "KVServer", "KVShipping", "KVStateMachine", "Raft", "RaftTransport",
+            "CKVWebAssets", "KVControl", "KVGateway", "KVRouting", "KVShipping", "KVStateMachine",
+            "Raft", "RaftTransport",
             "RESP", "SwiftRaftHTTP", "SwiftRaftJSON", "SwiftRaftNumerics",
         ], exclude: ["Assets"]),
     module(
@@ -180,7 +190,8 @@ let checking: [Target] = [
     module(
         "KVSimulation", in: "Checking/KVSimulation",
         uses: [
-            "Linearizability", "KVServer", "KVShipping", "KVClient", "KVStateMachine", "Raft",
+            "Linearizability", "KVControl", "KVGateway", "KVRouting", "KVShipping", "KVClient",
+            "KVStateMachine", "Raft",
             "RaftSimulation", "RESP", "SwiftRaftNumerics", "SwiftRaftSupport",
         ], common + unchecked),
     program("raftsim", in: "Checking/raftsim", uses: ["KVSimulation", "SwiftRaftPlatform"]),
@@ -215,7 +226,8 @@ let programs: [Target] = [
     program(
         "kvd",
         uses: [
-            "SwiftRaftAdmin", "KVArchive", "KVServer", "KVShipping", "KVWeb", "KVStateMachine",
+            "SwiftRaftAdmin", "KVArchive", "KVControl", "KVGateway", "KVRouting", "KVShipping",
+            "KVWeb", "KVStateMachine",
             "Raft",
             "RaftTransport", "RESP", "SwiftRaftObjectStore", "SwiftRaftPlatform",
         ], common + unchecked),
@@ -252,7 +264,8 @@ let tests: [Target] = [
     suite(
         "RaftSimulationTests",
         uses: [
-            "KVSimulation", "Linearizability", "KVServer", "KVStateMachine", "Raft",
+            "KVSimulation", "Linearizability", "KVControl", "KVGateway", "KVRouting",
+            "KVStateMachine", "Raft",
             "RaftSimulation", "RaftTransport", "RESP", "SwiftRaftJSON", "SwiftRaftPlatform",
             "Certificates", "Fuzzing",
         ], exclude: ["Cases"]),
@@ -263,7 +276,7 @@ let tests: [Target] = [
         "KVTests",
         uses: [
             "kvcli", "kvd", "SwiftRaftAdmin", "SwiftRaftTransfer", "SwiftRaftLineEditor",
-            "KVArchive", "KVServer",
+            "KVArchive", "KVControl", "KVGateway", "KVRouting",
             "KVWeb", "KVClient", "KVStateMachine", "SwiftRaftLua", "SwiftRaftRDB",
             "SwiftRaftSearch", "Raft", "RaftSimulation", "RaftTransport", "RESP", "SwiftRaftHTTP",
             "SwiftRaftJSON", "SwiftRaftNumerics", "SwiftRaftObjectStore", "SwiftRaftPlatform",

@@ -49,7 +49,7 @@ package struct ConfiguredParameters: Equatable, Sendable {
     }
 
     /// The changes of the parameters that differ. So a value from `CONFIG SET` stays until its setting changes.
-    func changes(from old: ConfiguredParameters) -> [ConfigChange] {
+    package func changes(from old: ConfiguredParameters) -> [ConfigChange] {
         Self.adjustable.compactMap { parameter, reset in
             guard values[parameter] != old.values[parameter] else { return nil }
             guard let value = values[parameter] else { return reset }

@@ -94,7 +94,7 @@ package struct GatewayOptions: Sendable {
     package init() {}
 
     /// Reduces the buffers to the share of one of a node's replicas of data groups.
-    mutating func divideBuffers(among replicaCount: Int) {
+    package mutating func divideBuffers(among replicaCount: Int) {
         // The front ends' own memory is counted by the directory's back end.
         guard process.residentMemory != nil else { return clientMemory /= 4 }
         let count: Int = max(2, replicaCount)
@@ -126,7 +126,7 @@ package struct LongReadOptions: Sendable {
     package var pauseMilliseconds: UInt64 = 0
 
     /// How long a query may run for a client that has closed its side of the connection, and has probably left.
-    static var abandonedMilliseconds: UInt64 { 500 }
+    package static var abandonedMilliseconds: UInt64 { 500 }
 }
 
 /// The limit on the data, and what happens when it is reached.
@@ -139,6 +139,16 @@ package struct DatasetOptions: Equatable, Sendable {
     package var maximumKeyBytes: Int?
     /// Whether ``evictionPolicy`` applies at ``maximumKeyBytes`` too.
     package var evictsAtKeyLimit: Bool = false
+
+    package init(
+        maximumBytes: Int? = nil, evictionPolicy: EvictionPolicy = EvictionPolicy.noEviction,
+        maximumKeyBytes: Int? = nil, evictsAtKeyLimit: Bool = false
+    ) {
+        self.maximumBytes = maximumBytes
+        self.evictionPolicy = evictionPolicy
+        self.maximumKeyBytes = maximumKeyBytes
+        self.evictsAtKeyLimit = evictsAtKeyLimit
+    }
 }
 
 /// The `--resident-memory` of a process.
@@ -183,7 +193,7 @@ package struct ProcessDescription: Sendable {
     package var services = ProcessServices()
     package var host: HostDescription = HostDescription()
 
-    var peerTraffic: PeerTraffic { services.peerTraffic?() ?? PeerTraffic() }
+    package var peerTraffic: PeerTraffic { services.peerTraffic?() ?? PeerTraffic() }
 }
 
 /// The sizes of the steps in which slots move.

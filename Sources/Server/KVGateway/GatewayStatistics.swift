@@ -25,7 +25,7 @@ public struct GatewayStatistics: Sendable, Equatable {
     /// Reads of the node, each for any number of commands.
     public internal(set) var readRounds: UInt64 = 0
     /// Writes whose outcome is unknown.
-    public internal(set) var writesInDoubt: UInt64 = 0
+    public package(set) var writesInDoubt: UInt64 = 0
 
     /// Creates statistics that are all zero.
     public init() {}

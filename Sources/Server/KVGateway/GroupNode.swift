@@ -82,6 +82,16 @@ package struct NodeRead {
     package var timeout: Interval?
     /// True if the node may run the read before the call returns, provided that it need not wait.
     package var mayRunInline = false
+
+    package init(
+        consistency: ReadConsistency, count: Int = 0, timeout: Interval? = nil,
+        mayRunInline: Bool = false
+    ) {
+        self.consistency = consistency
+        self.count = count
+        self.timeout = timeout
+        self.mayRunInline = mayRunInline
+    }
 }
 
 extension GroupNode {
@@ -126,7 +136,7 @@ extension GroupNode {
 
     /// Returns a value that `body` computes from the local state.
     @inline(__always)
-    func inspect<Value>(_ body: (borrowing KVStore) -> Value) -> Value {
+    package func inspect<Value>(_ body: (borrowing KVStore) -> Value) -> Value {
         var value: Value?
         withStore { value = body($0) }
         guard let value else { preconditionFailure("withStore did not call its closure") }

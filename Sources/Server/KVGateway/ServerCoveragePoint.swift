@@ -34,4 +34,4 @@ package enum ServerCoveragePoint: String, CaseIterable, Sendable {
     case lockGraceExtended
 }
 
-func cover(_ point: ServerCoveragePoint) { Coverage.reach(point.rawValue) }
+package func cover(_ point: ServerCoveragePoint) { Coverage.reach(point.rawValue) }

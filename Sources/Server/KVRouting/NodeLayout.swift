@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import KVGateway
 internal import KVStateMachine
 internal import Raft
 
@@ -24,11 +25,11 @@ final class NodeLayout: ShardLayout {
 extension MemberView {
     /// nil unless the cluster is sharded. The cast to a final class is one comparison.
     @inline(__always)
-    var routing: RoutingTable? { (shards as? NodeLayout)?.table }
+    package var routing: RoutingTable? { (shards as? NodeLayout)?.table }
 
     var ledSlots: LedSlots { (shards as? NodeLayout)?.ledSlots ?? LedSlots() }
 
-    mutating func setRouting(_ table: RoutingTable, at now: UInt64) {
+    package mutating func setRouting(_ table: RoutingTable, at now: UInt64) {
         var slots: LedSlots = ledSlots
         slots.update(from: routing, to: table, at: now)
         shards = NodeLayout(table, slots)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import KVGateway
 package import KVStateMachine
 package import Raft
 
@@ -11,7 +12,7 @@ package final class RoutingTable: Sendable {
         /// The node that cluster clients are told to use; nil if none is known.
         package let leader: MemberID?
         /// The nodes to send requests to, the best first. It is empty if no replica is reachable.
-        let replicas: [MemberID]
+        package let replicas: [MemberID]
         /// The epoch of requests for the whole group; nil if it has no slots.
         let digest: UInt32?
     }
@@ -31,15 +32,15 @@ package final class RoutingTable: Sendable {
     package let places: [MemberPlace]
     /// The directory first, then the data groups that can have slots, by number.
     package let groups: [Group]
-    let cluster: ClusterID?
+    package let cluster: ClusterID?
     /// True once the directory has ``StoreFeature/selfHealing``.
     package let supportsHealing: Bool
     /// True once the directory has ``StoreFeature/shardedDatabases``.
     package let supportsDatabases: Bool
     /// False until the node's directory has caught up after its start. The map may then be of any age.
-    let isCurrent: Bool
+    package let isCurrent: Bool
     /// True while the cluster follows another one, whose log then decides the slots.
-    let isStandby: Bool
+    package let isStandby: Bool
     /// The groups whose local replicas know a leader.
     private let ledGroups: [GroupNumber]
     /// The index in `groups` for each group number.
@@ -48,7 +49,7 @@ package final class RoutingTable: Sendable {
     private let outages: [GroupNumber: Availability]
 
     /// - Parameter reports: From the replicas on this node, the directory's included.
-    init(
+    package init(
         node: MemberID, map: ClusterMap, places: [MemberPlace], reports: [GroupReport],
         supportsHealing: Bool = false, supportsDatabases: Bool = false, isCurrent: Bool = true,
         isStandby: Bool = false
@@ -133,7 +134,7 @@ package final class RoutingTable: Sendable {
     package func place(of node: MemberID?) -> MemberPlace? { places.first { $0.id == node } }
 
     /// A node's place if cluster clients may be sent there: it is reachable, and neither starting nor stopping.
-    func announcedPlace(of id: MemberID?) -> MemberPlace? {
+    package func announcedPlace(of id: MemberID?) -> MemberPlace? {
         guard let place = place(of: id), !place.isDown, let node = map.node(place.id),
             node.isOffline != true
         else { return nil }

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import KVGateway
+package import KVRouting
 package import KVShipping
 package import KVStateMachine
 package import Raft

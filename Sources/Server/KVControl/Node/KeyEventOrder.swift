@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import KVGateway
 internal import KVStateMachine
 
 /// Marks the step of a move among a group's keyspace events. It is sent as an event without a class.

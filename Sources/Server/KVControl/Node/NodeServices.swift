@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import KVRouting
 internal import KVStateMachine
 package import Raft
 

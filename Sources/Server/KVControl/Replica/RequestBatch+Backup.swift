@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import KVGateway
+
 extension RequestBatch {
     /// True if it only takes or reads snapshots, which a replica can do without a majority.
     var onlyBacksUp: Bool {

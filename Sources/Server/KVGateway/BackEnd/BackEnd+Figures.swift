@@ -4,7 +4,7 @@
 extension BackEnd {
     package var statistics: GatewayStatistics { member.statistics }
     package var trackingStatistics: TrackingStatistics { member.tracking }
-    var view: MemberView { member.view }
+    package var view: MemberView { member.view }
     /// How often an entry has been applied during a query, and during another long read.
     package var readOverlaps: (queries: Int, others: Int) { longReads.overlaps }
     package var isServing: Bool { member.view.isServing && !member.isHalted }

@@ -8,33 +8,33 @@ package import Raft
 /// It runs on the thread that applies the log, and is the only part of the gateway that touches the store. All commands of
 /// one iteration, from all connections, become one proposal and one read. It does no I/O and reads no clock.
 package final class BackEnd {
-    let member: MemberState
-    let clients: ClientTable
-    let memory: ClientMemory
-    let inFlight: InFlightLimit
+    package let member: MemberState
+    package let clients: ClientTable
+    package let memory: ClientMemory
+    package let inFlight: InFlightLimit
     private let reads: ReadBatcher
     let longReads: LongReads
-    let writes: WriteBatcher
-    let dataLimit: DataLimit
-    let evictor: Evictor
-    let pubSub: PubSub
-    let subscribers: SubscriberReporter
-    let watchers: Watchers
-    let blocked: BlockedClients
-    let tracking: KeyTracking
+    package let writes: WriteBatcher
+    package let dataLimit: DataLimit
+    package let evictor: Evictor
+    package let pubSub: PubSub
+    package let subscribers: SubscriberReporter
+    package let watchers: Watchers
+    package let blocked: BlockedClients
+    package let tracking: KeyTracking
     private let operations: OperatorRequests
-    let admin: AdminRequests
+    package let admin: AdminRequests
     private let exports: Exports
     private let runner: RequestRunner
     private let notices: NoticeReceiver
     private lazy var eventListeners: EventListeners = EventListeners(self)
-    let admission: WriteAdmission
-    let fence: PermissionFence
+    package let admission: WriteAdmission
+    package let fence: PermissionFence
     private let events: EntryEvents
     /// Set if the back end can serve slots of a sharded cluster.
-    weak var observer: (any ShardObserver)?
+    package weak var observer: (any ShardObserver)?
     /// True once the member has applied everything that was committed before it started.
-    private(set) var hasCaughtUp = false
+    package private(set) var hasCaughtUp = false
     private var hasServed = false
     private var heldUsers: HeldUserChanges = HeldUserChanges()
     /// When the status is next refreshed, in milliseconds; never before the member serves.
@@ -44,7 +44,7 @@ package final class BackEnd {
     /// The interval at which changes of other members' health are noticed. Heartbeats wake the loop for it.
     static var statusMilliseconds: UInt64 { 500 }
 
-    init(
+    package init(
         _ options: GatewayOptions, node: any GroupNode, frontEnds: Int, counter: ConnectionCounter,
         now: MonotonicTime
     ) {
@@ -116,7 +116,7 @@ package final class BackEnd {
     }
 
     /// Accepts data commands, unless a new cluster is still creating its groups.
-    func serveIfReady() {
+    package func serveIfReady() {
         guard hasCaughtUp, !hasServed, member.control?.delaysServing != true else { return }
         hasServed = true
         member.changeView { $0.isServing = $0.diversion == nil }
@@ -218,7 +218,7 @@ package final class BackEnd {
         tracking.flushAll()
     }
 
-    func logScriptRefusal(_ refusal: Refusal, of user: [UInt8]) {
+    package func logScriptRefusal(_ refusal: Refusal, of user: [UInt8]) {
         if let observer, observer.group != .directory { return observer.relay(refusal, of: user) }
         admin.logRefusal(refusal, .script, user: user, client: "")
     }
@@ -253,7 +253,7 @@ package final class BackEnd {
         evictor.enforceLimit()
     }
 
-    var saves: SaveRequests { operations.saves }
+    package var saves: SaveRequests { operations.saves }
 
     // MARK: One iteration
 
@@ -263,7 +263,7 @@ package final class BackEnd {
         memory.beginIteration()
     }
 
-    func receive(_ batch: RequestBatch) {
+    package func receive(_ batch: RequestBatch) {
         clients.receive(headerOf: batch)
         if !batch.entries.isEmpty { fence.lease.noteArrival() }
         statusBackoff.noteActivity()
@@ -300,22 +300,22 @@ package final class BackEnd {
     }
 
     /// Disconnects the clients of a link, and forgets it.
-    func closeLink(_ index: Int) {
+    package func closeLink(_ index: Int) {
         for slot in clients.slots(of: index) { notices.receive(.disconnected, index, slot) }
         clients.closeLink(index)
     }
 
     /// Starts one read in a way that lets the node answer it at once.
     /// - Returns: True if it was answered.
-    func readInline() -> Bool {
+    package func readInline() -> Bool {
         if reads.takeWantsStatus() { refreshStatus() }
         return reads.submitInline()
     }
 
-    var hasLongWrites: Bool { writes.hasLongBatch }
+    package var hasLongWrites: Bool { writes.hasLongBatch }
 
     /// Hands the gathered commands to the node.
-    func submit(includingWrites: Bool) {
+    package func submit(includingWrites: Bool) {
         if includingWrites { writes.submitIfDue() }
         if reads.takeWantsStatus() { refreshStatus() }
         reads.submitAll()
@@ -323,7 +323,7 @@ package final class BackEnd {
     }
 
     /// Continues the work of clients whose wait may be over.
-    func resumeClients() {
+    package func resumeClients() {
         if member.now >= nextStatusAt {
             nextStatusAt = member.now + Self.statusMilliseconds
             if statusBackoff.isDue(
@@ -356,7 +356,7 @@ package final class BackEnd {
         watchers.sendNewChanges()
     }
 
-    func takeReplies(for frontEnd: Int) -> ReplyBatch? {
+    package func takeReplies(for frontEnd: Int) -> ReplyBatch? {
         pubSub.releaseHeldMessages()
         let outbox = clients.outboxes[frontEnd]
         let load = MemberLoad(
@@ -368,15 +368,15 @@ package final class BackEnd {
             load, tolerance: member.options.collectedLimit / 16, at: member.clusterTime)
     }
 
-    func reuse(_ batch: ReplyBatch) { clients.outboxes[batch.frontEnd].reuse(batch) }
+    package func reuse(_ batch: ReplyBatch) { clients.outboxes[batch.frontEnd].reuse(batch) }
 
     /// True if the next iteration must follow without sleeping.
-    var hasWork: Bool {
+    package var hasWork: Bool {
         clients.hasWork || blocked.hasClientsToWake || operations.waits.nextCheck == 0
             || pubSub.hasHeldMessages || subscribers.nextCheck == 0 || writes.scripts.hasNext
     }
 
-    var nextDeadline: MonotonicTime? {
+    package var nextDeadline: MonotonicTime? {
         let next = min(
             memory.nextCheck, blocked.nextTimeout, tracking.nextCheck, admin.control.pauseEnd,
             min(

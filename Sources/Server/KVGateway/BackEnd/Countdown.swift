@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// Calls a closure when several calls have ended. Its creator has entered already, and leaves after the last call is made.
-final class Countdown {
+package final class Countdown {
     private var count: Int = 1
     private let body: () -> Void
 
-    init(_ body: @escaping () -> Void) { self.body = body }
+    package init(_ body: @escaping () -> Void) { self.body = body }
 
-    func enter() { count += 1 }
+    package func enter() { count += 1 }
 
-    func leave() {
+    package func leave() {
         count -= 1
         if count == 0 { body() }
     }

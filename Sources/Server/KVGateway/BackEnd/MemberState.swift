@@ -1,57 +1,59 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
-internal import Raft
+package import KVStateMachine
+package import Raft
 
 /// Owns what the back end knows about its member, and sends the front ends their ``MemberView`` of it.
-final class MemberState {
-    let options: GatewayOptions
-    unowned let node: any GroupNode
-    var statistics = GatewayStatistics()
+package final class MemberState {
+    package let options: GatewayOptions
+    package unowned let node: any GroupNode
+    package var statistics = GatewayStatistics()
     var tracking = TrackingStatistics()
-    let diagnostics: Diagnostics
-    let indexes: IndexWatch = IndexWatch()
+    package let diagnostics: Diagnostics
+    package let indexes: IndexWatch = IndexWatch()
     /// The last entry whose changes and messages have been processed.
-    var appliedIndex = LogIndex.zero
-    var locate: (() -> [MemberPlace])?
+    package var appliedIndex = LogIndex.zero
+    package var locate: (() -> [MemberPlace])?
     /// Both are set in the directory's back end, if the cluster can be sharded.
-    weak var groups: (any NodeGroups)?
-    weak var control: (any NodeControl)?
+    package weak var groups: (any NodeGroups)?
+    package weak var control: (any NodeControl)?
     /// True while the group follows another cluster, or has stopped taking writes in order to.
-    var isStandby: Bool = false
+    package var isStandby: Bool = false
     /// On a standby, its ``GroupNote/clockLead`` as of the latest status.
     var sourceLead: Int64?
     /// On a standby's leader, the time of the wall clocks if the log has to move forward to it.
-    var wantedLogTime: Int64?
+    package var wantedLogTime: Int64?
     /// The ``KVStore/era`` that ``MemberView/usersVersion`` belongs to.
-    private(set) var usersEra: UInt64 = 0
+    package private(set) var usersEra: UInt64 = 0
 
     /// The latest status of the node; nil before the first.
-    private(set) var status: NodeStatus?
+    package private(set) var status: NodeStatus?
     /// The member's node id for Sentinel and Cluster clients; nil before the first status.
     private(set) var nodeName: String?
-    private(set) var view: MemberView
+    package private(set) var view: MemberView
     /// The start of the current iteration.
     private(set) var time: MonotonicTime
     /// The time of the log at that moment, in milliseconds.
-    private(set) var logTime: Int64 = 0
+    package private(set) var logTime: Int64 = 0
     /// The store's time at that moment, in which it keeps deadlines.
-    private(set) var clusterTime: Int64 = 0
+    package private(set) var clusterTime: Int64 = 0
     /// The store's setting, and its time when that was applied.
-    private(set) var clock: ClockSetting = ClockSetting()
+    package private(set) var clock: ClockSetting = ClockSetting()
     private var clockSetAt: Int64 = 0
     /// The latest reply to `TIME` in microseconds, until it is logged before the member's next script.
     var unloggedReading: Int64?
     /// True while the disks have no free space for more data.
-    private(set) var refusesGrowth = false
+    package private(set) var refusesGrowth = false
     /// This machine's wall clock at the start of the iteration, in milliseconds.
-    private(set) var wallTime: Int64 = .max
+    package private(set) var wallTime: Int64 = .max
     /// True if a majority says that this machine's wall clock is wrong.
-    var isWallClockOutvoted: Bool = false
+    package var isWallClockOutvoted: Bool = false
     /// How far a majority of wall clocks are ahead of ``clientTime``; nil if they disagree. A data group has the directory's value.
-    var majorityOffset: Int64?
+    package var majorityOffset: Int64?
     /// True while a data group waits for its leader to compare its clock with the directory's. See `GroupClock`.
-    var awaitsAlignment: Bool = false { didSet { if awaitsAlignment { restrictsWrites = true } } }
+    package var awaitsAlignment: Bool = false {
+        didSet { if awaitsAlignment { restrictsWrites = true } }
+    }
     /// True while ``WriteRestrictions`` apply.
     private(set) var restrictsWrites: Bool = false
     /// Whether this is the only member, and has a value that is damaged for good.
@@ -80,9 +82,9 @@ final class MemberState {
     }
 
     /// ``time`` in milliseconds.
-    var now: UInt64 { time.nanoseconds / 1_000_000 }
+    package var now: UInt64 { time.nanoseconds / 1_000_000 }
 
-    var isHalted: Bool { view.haltError != nil }
+    package var isHalted: Bool { view.haltError != nil }
     /// True for a healthy follower. It watches no other member of its group, and an election refreshes its status at once.
     var isPassive: Bool {
         !view.isLeader && status?.leader != nil && !restrictsWrites && !isHalted && !isStandby
@@ -96,7 +98,7 @@ final class MemberState {
     var frontEnds: [FrontEndCounters] { counter.frontEnds }
 
     /// The time that clients see, in milliseconds.
-    var clientTime: Int64 { isStandby ? logTime : clusterTime &- clock.lead }
+    package var clientTime: Int64 { isStandby ? logTime : clusterTime &- clock.lead }
 
     /// How far the log is ahead of ``clientTime``. A standby's store has the setting of its source, which does not apply to its own log.
     var logLead: Int64 { isStandby ? 0 : clock.logLead }
@@ -104,7 +106,7 @@ final class MemberState {
     var isWallClockBehind: Bool { wallTime < clientTime &- ClientClock.tolerance }
 
     /// True if this machine's wall clock differs from ``clientTime``, and no majority has confirmed that time.
-    var questionsTime: Bool {
+    package var questionsTime: Bool {
         (isWallClockBehind || wallTime < .max && wallTime > clientTime &+ ClientClock.tolerance)
             && !isWallClockOutvoted
     }
@@ -142,9 +144,9 @@ final class MemberState {
         if setting.lead != view.clockLead { changeView { $0.clockLead = setting.lead } }
     }
 
-    func advanceTime(to now: MonotonicTime) { time = max(time, now) }
+    package func advanceTime(to now: MonotonicTime) { time = max(time, now) }
 
-    func changeView(_ change: (inout MemberView) -> Void) {
+    package func changeView(_ change: (inout MemberView) -> Void) {
         change(&view)
         clients.broadcast(.view(view))
     }
@@ -170,7 +172,7 @@ final class MemberState {
         }
     }
 
-    func replaceUsers(_ users: UserTable, version: UInt64) {
+    package func replaceUsers(_ users: UserTable, version: UInt64) {
         changeView { ($0.users, $0.usersVersion) = (users, version) }
     }
 
@@ -181,7 +183,7 @@ final class MemberState {
 
     func reviewIndexes() { node.withStore { indexes.review($0, at: now) } }
 
-    func learn(_ status: NodeStatus) {
+    package func learn(_ status: NodeStatus) {
         if status.member != self.status?.member || status.cluster != self.status?.cluster {
             nodeName = Topology.name(of: status.member, in: status.cluster)
         }
@@ -213,13 +215,13 @@ final class MemberState {
     }
 
     /// The events that lead from the previous status to the latest.
-    func takeSentinelEvents() -> [SentinelEvents.Event] {
+    package func takeSentinelEvents() -> [SentinelEvents.Event] {
         sentinelEvents.update(to: view.successor?.sentinel ?? topology(ledBy: status?.leader))
     }
 
     /// The members with their addresses and health.
     /// - Parameter leader: The member to name as master; nil if there is no leader.
-    func topology(ledBy leader: MemberID?) -> Topology {
+    package func topology(ledBy leader: MemberID?) -> Topology {
         let places: [MemberPlace] = locate?() ?? []
         return Topology(
             known: view.isSharded ? places.compactMap(\.atSentinelPort) : places,

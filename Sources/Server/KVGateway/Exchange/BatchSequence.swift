@@ -4,20 +4,28 @@
 ///
 /// An acknowledgement travels with the next batch in the other direction, and normally causes no wake-up. A side that waits
 /// for one calls ``requestAcknowledgement()``.
-struct BatchSequence {
+package struct BatchSequence {
     /// The sequence number and acknowledgement fields of one batch.
-    struct Header {
-        var number: UInt64 = 0
+    package struct Header {
+        package var number: UInt64 = 0
         /// The last batch from the other side that has been processed.
-        var acknowledges: UInt64 = 0
+        package var acknowledges: UInt64 = 0
         /// True if the sender waits for the acknowledgement of this batch.
-        var wantsAcknowledgement = false
+        package var wantsAcknowledgement = false
+
+        package init(
+            number: UInt64 = 0, acknowledges: UInt64 = 0, wantsAcknowledgement: Bool = false
+        ) {
+            self.number = number
+            self.acknowledges = acknowledges
+            self.wantsAcknowledgement = wantsAcknowledgement
+        }
     }
 
     /// The number of the batch that is being filled.
     private(set) var current: UInt64 = 1
     /// The last batch that the other side has processed.
-    private(set) var acknowledged: UInt64 = 0
+    package private(set) var acknowledged: UInt64 = 0
     /// True if the other side waits for the next batch, or this side for its acknowledgement.
     var isUrgent: Bool { wantsAcknowledgement || owesAcknowledgement }
 

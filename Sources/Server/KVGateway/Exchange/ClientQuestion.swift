@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
+package import KVStateMachine
 
 /// Whose clients `CLIENT LIST` and `PUBSUB` describe.
 package enum ClientScope: String, CaseIterable, Sendable {
@@ -9,7 +9,7 @@ package enum ClientScope: String, CaseIterable, Sendable {
 
 /// What one member asks another about its clients. The names are part of the node protocol, from
 /// ``StoreFeature/clusterWideClients`` on.
-enum ClientQuestion: Codable, Equatable, Sendable {
+package enum ClientQuestion: Codable, Equatable, Sendable {
     /// The words of a `CLIENT LIST`. The answer is its text.
     case list([[UInt8]])
     /// The answer is an array of the matching names that have subscribers.
@@ -28,7 +28,7 @@ enum ClientQuestion: Codable, Equatable, Sendable {
 
 /// What the dashboard asks a member that it cannot reach, through one that it can. The names are part of the node
 /// protocol, from ``StoreFeature/release4Commands`` on.
-enum RelayedQuestion: Codable, Equatable, Sendable {
+package enum RelayedQuestion: Codable, Equatable, Sendable {
     /// The answer is the body of `GET /v1/cluster`.
     case report
     case slowLog(count: Int)

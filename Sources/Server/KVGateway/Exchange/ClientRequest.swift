@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// A subcommand of `CLIENT` that concerns the connections of all front ends.
-enum ClientRequest {
+package enum ClientRequest {
     case survey(ClientSurvey)
     case pause(ClientPause, milliseconds: UInt64)
     case unpause
 }
 
 /// The commands that `CLIENT PAUSE` suspends.
-enum ClientPause: String {
+package enum ClientPause: String {
     case write, all
 }
 
 /// A `CLIENT LIST` or `CLIENT KILL`, which every front end runs on its own connections.
-struct ClientSurvey {
+package struct ClientSurvey {
     /// What happens to the matching connections, and what the reply is.
     enum Action: Equatable {
         case list
@@ -32,7 +32,7 @@ struct ClientSurvey {
 }
 
 /// A connection that a ``ClientSurvey`` has matched.
-struct SurveyedClient {
+package struct SurveyedClient {
     let id: UInt64
     /// Its line of `CLIENT LIST`; empty if it was killed.
     let line: String

@@ -3,7 +3,7 @@
 internal import KVStateMachine
 
 /// Identifies a command, or a subcommand such as `config|get`, in statistics.
-struct CallID: Equatable {
+package struct CallID: Equatable {
     /// A command's ``CommandID/place``. The subcommands follow the commands.
     let index: UInt16
 

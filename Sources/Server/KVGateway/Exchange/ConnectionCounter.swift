@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
+package import Raft
 internal import Synchronization
 
 /// Counts and numbers the connections of all front ends. They share only this and the ``OverflowPool``.
-final class ConnectionCounter: Sendable {
+package final class ConnectionCounter: Sendable {
     private let open = Atomic<Int>(0)
     private let lastID = Atomic<UInt64>(0)
     private let registered: Mutex<[FrontEndCounters]> = Mutex([])
+
+    package init() {}
 
     /// The counters of the front ends, in the order in which those were created.
     var frontEnds: [FrontEndCounters] { registered.withLock { $0 } }
@@ -26,7 +28,7 @@ final class ConnectionCounter: Sendable {
     }
 
     /// Makes the ids differ from those of all other members. They stay below 2^53. Call it before the first connection.
-    func useRange(of member: MemberID) {
+    package func useRange(of member: MemberID) {
         lastID.store(UInt64(member.rawValue) * 100_000_000_000, ordering: .relaxed)
     }
 

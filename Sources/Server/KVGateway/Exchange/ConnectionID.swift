@@ -6,4 +6,9 @@ package struct ConnectionID: Hashable, Sendable {
     package let index: UInt32
     /// The number of connections that had the slot before.
     package let generation: UInt32
+
+    package init(index: UInt32, generation: UInt32) {
+        self.index = index
+        self.generation = generation
+    }
 }

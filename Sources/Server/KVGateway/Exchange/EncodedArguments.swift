@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
+package import KVStateMachine
 internal import RESP
 internal import Raft
 
 /// Writes and reads a command's arguments in their log format, in which each follows its length. It owns nothing.
-enum EncodedArguments {
+package enum EncodedArguments {
     /// True if the bytes consist of whole arguments, as ``forEach(in:_:)`` requires.
-    static func isWellFormed(_ arguments: UnsafeRawBufferPointer) -> Bool {
+    package static func isWellFormed(_ arguments: UnsafeRawBufferPointer) -> Bool {
         var offset: Int = 0
         while offset + 4 <= arguments.count {
             let length = unsafe arguments.loadUnaligned(fromByteOffset: offset, as: UInt32.self)
@@ -39,7 +39,7 @@ enum EncodedArguments {
     }
 
     /// Calls `body` with each argument and its index, which starts at 1.
-    static func forEach(
+    package static func forEach(
         in arguments: UnsafeRawBufferPointer, _ body: (Int, UnsafeRawBufferPointer) -> Void
     ) {
         var (index, offset) = (1, 0)
@@ -54,7 +54,7 @@ enum EncodedArguments {
 
 extension Request {
     /// True if a user may make the request. Only single data commands can be checked, and anything else counts as denied.
-    func isPermitted(for user: User, _ bytes: UnsafeRawBufferPointer) -> Bool {
+    package func isPermitted(for user: User, _ bytes: UnsafeRawBufferPointer) -> Bool {
         switch body {
         case .read(let command, _): unsafe user.permits(command, bytes)
         case .log(let command):

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// Why a connection is closed at once, without its replies. The raw value is for the log.
-enum EvictionReason: String {
+package enum EvictionReason: String {
     case largestPipeline =
         "client-memory is full, and this is the largest client that writes without reading"
     case stalled = "it makes no progress, and holds client-memory that other clients wait for"

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
-internal import Raft
+package import KVStateMachine
+package import Raft
 
 /// A request that `GroupAdmin` answers. Most are subcommands of `KV.GROUP`.
-enum GroupRequest {
+package enum GroupRequest {
     /// A change of the plan.
-    enum Change {
+    package enum Change {
         case add(count: Int)
         case remove(GroupNumber)
         case move(SlotRange, to: GroupNumber)
@@ -15,11 +15,11 @@ enum GroupRequest {
         case cancel
 
         /// Whether the plan needs the sizes of the slots. A move needs them only to check the nodes' limits.
-        func needsUsage(hasLimits: Bool) -> Bool {
+        package func needsUsage(hasLimits: Bool) -> Bool {
             if case .move = self { hasLimits } else { balancesSlots }
         }
 
-        var balancesSlots: Bool {
+        package var balancesSlots: Bool {
             switch self {
             case .add, .remove, .rebalance: true
             case .move, .drain, .cancel: false
@@ -27,10 +27,10 @@ enum GroupRequest {
         }
     }
 
-    struct Options {
-        var replicaCount: Int?
-        var isConfirmed: Bool = false
-        var isDryRun: Bool = false
+    package struct Options {
+        package var replicaCount: Int?
+        package var isConfirmed: Bool = false
+        package var isDryRun: Bool = false
     }
 
     case list, status
@@ -44,18 +44,18 @@ enum GroupRequest {
 }
 
 /// The arguments of `KV.GROUP REPAIR`.
-struct RepairRequest {
-    let group: GroupNumber
+package struct RepairRequest {
+    package let group: GroupNumber
     /// Empty to use a surviving replica.
-    var parts: [RepairPlan.Part] = []
+    package var parts: [RepairPlan.Part] = []
     /// True to go on although replicas have not loaded their data, or the survivor is damaged.
-    var isForced: Bool = false
-    var isConfirmed: Bool = false
-    var isDryRun: Bool = false
+    package var isForced: Bool = false
+    package var isConfirmed: Bool = false
+    package var isDryRun: Bool = false
 }
 
 /// Who must have a change of the definitions before it is acknowledged.
-enum DefinitionScope {
+package enum DefinitionScope {
     /// The reachable nodes. That is enough for a script, because a client that gets `NOSCRIPT` loads it again.
     case nodes
     /// Also the log of every group.

@@ -27,7 +27,7 @@ enum Inquiry {
 ///
 /// All of them arrive before the back end looks for the answer, and no command of the connection runs between them. So
 /// one answer is right for all. The front end must not touch the object after it has sent the batch.
-final class SharedInquiry {
+package final class SharedInquiry {
     /// How far the back end is with the answer.
     enum State {
         case new, started

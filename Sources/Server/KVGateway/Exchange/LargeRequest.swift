@@ -7,31 +7,31 @@ package import Raft
 ///
 /// Its memory is reserved once, so it never moves. The front end fills it, and then the router, the back end and the node
 /// share it. The command's id and envelope are written into the free bytes before the arguments when it is proposed.
-final class LargeRequest: @unchecked Sendable {
+package final class LargeRequest: @unchecked Sendable {
     /// Free space, and then the command. It must not be changed once the request has been sent.
     var storage: [UInt8]
     /// The offset of the command's id.
     var start: Int = LargeRequest.headroom
 
     /// Enough for any slot envelope, and for the name that a `StreamingRequestParser` keeps.
-    static var headroom: Int { 256 }
+    package static var headroom: Int { 256 }
 
     /// The size of the largest command of any machine version.
-    static var maximumBytes: Int {
+    package static var maximumBytes: Int {
         KVStore.maximumCommandBytes(in: StoreFeature.largeValues.version)
     }
 
     /// - Parameter capacity: The most bytes of the command. Pages that are never written take no memory.
-    init(capacity: Int) {
+    package init(capacity: Int) {
         storage = KVCommand.makeStorage(capacity: Self.headroom + capacity)
         storage += repeatElement(0, count: Self.headroom)
     }
 
     /// The size of the command, with its id.
-    var count: Int { storage.count - start }
+    package var count: Int { storage.count - start }
 
     /// Calls `body` with the command. Its id is not valid before it has been proposed.
-    func withBytes<Result>(_ body: (UnsafeRawBufferPointer) -> Result) -> Result {
+    package func withBytes<Result>(_ body: (UnsafeRawBufferPointer) -> Result) -> Result {
         unsafe storage.withUnsafeBytes {
             unsafe body(UnsafeRawBufferPointer(rebasing: $0[start...]))
         }
@@ -59,7 +59,9 @@ final class LargeRequest: @unchecked Sendable {
 extension RequestDetails {
     /// The command, if it is not in the payload.
     @inline(__always)
-    var large: LargeRequest? { if case .log(let details) = self { details.large } else { nil } }
+    package var large: LargeRequest? {
+        if case .log(let details) = self { details.large } else { nil }
+    }
 }
 
 /// The sizes from which commands and replies are shared and sent in parts, because one copy would take too long.
@@ -103,8 +105,14 @@ extension ProposalBatch {
 }
 
 /// Some bytes of a ``LargeRequest``, on their way to another node.
-struct RequestPart: Sendable {
-    let offset: Int
-    let totalBytes: Int
-    let bytes: [UInt8]
+package struct RequestPart: Sendable {
+    package let offset: Int
+    package let totalBytes: Int
+    package let bytes: [UInt8]
+
+    package init(offset: Int, totalBytes: Int, bytes: [UInt8]) {
+        self.offset = offset
+        self.totalBytes = totalBytes
+        self.bytes = bytes
+    }
 }

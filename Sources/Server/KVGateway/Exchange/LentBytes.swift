@@ -7,12 +7,12 @@ internal import Synchronization
 /// The back end keeps the bytes valid and unchanged until it gets ``Notice/loanReturned(_:)`` or ``Notice/disconnected``.
 /// A replica that stops before that leaves a copy.
 @safe
-struct LentBytes {
+package struct LentBytes {
     private final class Replacement: Sendable {
         let bytes: Mutex<[UInt8]?> = Mutex(nil)
     }
 
-    var id: UInt64
+    package var id: UInt64
     @unsafe private let bytes: UnsafeRawBufferPointer
     private let replacement: Replacement = Replacement()
 
@@ -21,9 +21,9 @@ struct LentBytes {
         unsafe self.bytes = bytes
     }
 
-    var count: Int { unsafe bytes.count }
+    package var count: Int { unsafe bytes.count }
 
-    func withBytes(_ body: (UnsafeRawBufferPointer) -> Void) {
+    package func withBytes(_ body: (UnsafeRawBufferPointer) -> Void) {
         replacement.bytes.withLock { unsafe $0?.withUnsafeBytes(body) ?? body(bytes) }
     }
 

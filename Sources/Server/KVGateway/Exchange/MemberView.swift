@@ -1,47 +1,47 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
-internal import Raft
+package import KVStateMachine
+package import Raft
 
 /// What a front end knows about the member. The back end sends a new copy whenever it changes.
-struct MemberView {
+package struct MemberView {
     /// The users as of the last applied entry.
-    var users = UserTable.empty
+    package var users = UserTable.empty
     /// The default user's password from the member's settings.
-    var password: PasswordHash?
+    package var password: PasswordHash?
     /// See ``GatewayOptions/passwordAlias``.
-    var passwordAlias: PasswordHash?
+    package var passwordAlias: PasswordHash?
     var maximumClients: Int
     /// The setting `proto-max-bulk-len`. See ``maximumValueBytes``.
     var configuredValueBytes: Int = .max
     /// False while data commands are refused: during startup, and during a ``diversion``.
-    var isServing = false
+    package var isServing = false
     /// The error that sends clients to another member, while this one cannot serve them.
-    var diversion: String?
+    package var diversion: String?
     /// The error for commands that need the current state, while the member is halted.
     var haltError: String?
     /// The store's `ClockSetting.lead`.
-    var clockLead: Int64 = 0
+    package var clockLead: Int64 = 0
     /// True once the member is shutting down.
-    var isRetiring = false
+    package var isRetiring = false
     /// True while another region has taken over from this one.
-    var isSuperseded: Bool = false
+    package var isSuperseded: Bool = false
     /// Set while this cluster, a former primary, sends its clients to another.
-    var successor: Successor?
-    var machineVersion: MachineVersion
-    var isLeader = false
+    package var successor: Successor?
+    package var machineVersion: MachineVersion
+    package var isLeader = false
     var observation = ObservationSettings()
     /// True once the member has applied all of its own log that it knows to be committed.
-    var hasReplayedLog = false
+    package var hasReplayedLog = false
     /// The commands that `CLIENT PAUSE` suspends; nil if there is no pause.
     var pause: ClientPause?
     /// True while clients track keys and the member cannot confirm that its state is current; see ``ContactMonitor``.
     var isCutOff = false
     /// Both are nil unless the cluster is sharded.
-    var shards: (any ShardLayout)?
-    var definitions: Definitions?
+    package var shards: (any ShardLayout)?
+    package var definitions: Definitions?
     /// The version of the definitions that ``users`` belong to. A data group may have supplied newer ones than the directory.
-    var usersVersion: UInt64 = 0
+    package var usersVersion: UInt64 = 0
 
     var isSharded: Bool { shards != nil }
 
@@ -55,14 +55,14 @@ struct MemberView {
     var redisVersion: String { supports(StoreFeature.redis8Commands.version) ? "8.8.0" : "7.0.15" }
 
     /// The error for data commands while the member is not serving.
-    var unavailableError: String { diversion ?? ErrorText.loading }
+    package var unavailableError: String { diversion ?? ErrorText.loading }
 
     /// True if all members support a machine version. Until then, a member without it would stop at its commands.
-    func supports(_ version: MachineVersion) -> Bool { machineVersion >= version }
+    package func supports(_ version: MachineVersion) -> Bool { machineVersion >= version }
 }
 
 /// What the gateway asks about the groups of a sharded cluster. It is immutable.
-protocol ShardLayout: AnyObject, Sendable {
+package protocol ShardLayout: AnyObject, Sendable {
     /// True once the directory has ``StoreFeature/shardedDatabases``.
     var supportsDatabases: Bool { get }
 

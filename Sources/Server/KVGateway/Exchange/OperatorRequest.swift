@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// The ``AdminRequest``s behind `SLOWLOG`, `LATENCY`, `MONITOR`, `SAVE`, `WAIT` and `MEMORY`.
-enum OperatorRequest {
+package enum OperatorRequest {
     case slowCommands(count: Int)
     case slowLogLength, resetSlowLog
     case latestLatencies, latencyAdvice
@@ -23,23 +23,29 @@ enum OperatorRequest {
 }
 
 /// A kind of latency spike.
-enum LatencyEvent: String, CaseIterable {
+package enum LatencyEvent: String, CaseIterable {
     case command
     /// A command in the ACL category `@fast`.
     case fastCommand = "fast-command"
 }
 
 /// The arguments of `WAIT` or `WAITAOF`.
-struct DurabilityRequest {
+package struct DurabilityRequest {
     /// Whether the asked member needs the writes on its own disk; nil for `WAIT`, whose reply does not say.
-    let needsOwnDisk: Bool?
-    let otherMembers: Int64
+    package let needsOwnDisk: Bool?
+    package let otherMembers: Int64
     /// The longest wait; nil for no limit.
-    let milliseconds: UInt64?
+    package let milliseconds: UInt64?
+
+    package init(needsOwnDisk: Bool?, otherMembers: Int64, milliseconds: UInt64?) {
+        self.needsOwnDisk = needsOwnDisk
+        self.otherMembers = otherMembers
+        self.milliseconds = milliseconds
+    }
 }
 
 /// The subcommands of `MEMORY` that describe the member.
-enum MemoryQuestion: String {
+package enum MemoryQuestion: String {
     case stats, doctor, purge
     case allocator = "malloc-stats"
 }

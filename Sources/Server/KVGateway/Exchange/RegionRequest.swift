@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVShipping
+package import KVShipping
 internal import KVStateMachine
 
 /// `KV.REGION` and `KV.SHIP`.
-enum RegionRequest: Sendable {
+package enum RegionRequest: Sendable {
     case status
     case change(RegionChange)
     case ship(ShipRequest)
@@ -12,7 +12,7 @@ enum RegionRequest: Sendable {
 }
 
 /// A change of a cluster's role that an operator or the other cluster asks for.
-enum RegionChange: Codable, Equatable, Sendable {
+package enum RegionChange: Codable, Equatable, Sendable {
     case promote
     case yield(to: RegionRecord.Peer)
     case follow(RegionRecord.Peer)
@@ -24,9 +24,9 @@ enum RegionChange: Codable, Equatable, Sendable {
 }
 
 /// The arguments of `KV.REGION CHECK`. The names are part of the protocol between nodes.
-struct NodeCheckRequest: Codable, Equatable, Sendable {
+package struct NodeCheckRequest: Codable, Equatable, Sendable {
     /// A request that repeats the token gets the results of the same tests. It also salts the password.
-    let token: [UInt8]
+    package let token: [UInt8]
     /// The cluster that the node would have to follow; nil to test no link.
-    let peer: RegionRecord.Peer?
+    package let peer: RegionRecord.Peer?
 }

@@ -1,39 +1,39 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
-internal import Raft
+package import KVStateMachine
+package import Raft
 
 /// Everything that the back end sends to one front end at once.
 package final class ReplyBatch: @unchecked Sendable {
     /// The index of the receiver in ``Gateway/frontEnds``.
     package let frontEnd: Int
 
-    var header = BatchSequence.Header()
+    package var header = BatchSequence.Header()
     /// The order of everything in the batch.
-    var entries: [Entry] = []
-    var messages: [Message] = []
+    package var entries: [Entry] = []
+    package var messages: [Message] = []
     /// The encoded replies that ``ShortReply/encoded(_:)`` refers to.
-    var payload: [UInt8] = []
+    package var payload: [UInt8] = []
     var load = MemberLoad()
     /// Cluster time in milliseconds when the batch was sent.
     var clusterTime: Int64 = 0
 
     /// One item of the batch: a short reply, or a placeholder for a message. It is a plain value, so that the common
     /// replies cost no reference counting.
-    enum Entry {
+    package enum Entry {
         case reply(ConnectionID, number: UInt32, ShortReply)
         /// The next of the ``ReplyBatch/messages``.
         case message
     }
 
     /// A reply, event or broadcast that is stored outside the entries because it may own memory.
-    enum Message {
+    package enum Message {
         case reply(ConnectionID, number: UInt32, Reply)
         indirect case event(ConnectionID, ConnectionEvent)
         indirect case broadcast(Broadcast)
     }
 
-    init(frontEnd: Int) { self.frontEnd = frontEnd }
+    package init(frontEnd: Int) { self.frontEnd = frontEnd }
 }
 
 /// The state of the member's limits, which every reply batch repeats.
@@ -51,7 +51,7 @@ struct MemberLoad: Equatable {
 }
 
 /// An answer that owns no memory.
-enum ShortReply {
+package enum ShortReply {
     /// RESP in the batch's payload. It is empty if the front end writes the reply, or if there is none.
     case encoded(Range<Int>)
     case ok
@@ -59,7 +59,7 @@ enum ShortReply {
 }
 
 /// The answer to a ``Request``.
-enum Reply {
+package enum Reply {
     case short(ShortReply)
     /// RESP in a buffer of its own, which the front end can adopt without copying.
     case buffer([UInt8])
@@ -76,14 +76,14 @@ enum Reply {
 
     /// True if the request was redirected or has met a lock, and can be sent again.
     @inline(__always)
-    var isTurnedAway: Bool {
+    package var isTurnedAway: Bool {
         if case .output(let output) = self { return output.isLocked }
         if case .redirected = self { return true }
         return false
     }
 
     /// The output of a log command that has succeeded; nil for all other replies.
-    var success: KVReply? {
+    package var success: KVReply? {
         switch self {
         case .short(.ok): .ok
         case .short(.integer(let value)): .integer(value)
@@ -96,7 +96,7 @@ enum Reply {
 }
 
 /// A message for one connection that answers no request.
-enum ConnectionEvent {
+package enum ConnectionEvent {
     /// A Pub/Sub message: `count` bulk strings, which are the same in RESP2 and RESP3.
     case message(count: Int, [UInt8], isOnlyForSentinelClients: Bool)
     case change(ChangeEvent)
@@ -119,18 +119,24 @@ enum ConnectionEvent {
 }
 
 /// An event of `KV.WATCH`.
-struct ChangeEvent {
-    let name: StaticString
+package struct ChangeEvent {
+    package let name: StaticString
     /// The revision from which the watcher can resume.
-    var revision: String?
-    var change: Change?
+    package var revision: String?
+    package var change: Change?
+
+    package init(name: StaticString, revision: String? = nil, change: Change? = nil) {
+        self.name = name
+        self.revision = revision
+        self.change = change
+    }
 
     /// An upper bound of its encoded size.
-    var byteCount: Int { 128 + (change?.key.count ?? 0) + (change?.value?.count ?? 0) }
+    package var byteCount: Int { 128 + (change?.key.count ?? 0) + (change?.value?.count ?? 0) }
 }
 
 /// A message for all front ends.
-enum Broadcast {
+package enum Broadcast {
     case view(MemberView)
     /// The logins from this time on, in milliseconds, may have been checked against outdated users.
     case recheckLogins(since: UInt64)
@@ -145,11 +151,18 @@ enum Broadcast {
 }
 
 /// Some bytes of one string of a large reply, on their way to another node.
-struct ReplyPart: Sendable {
+package struct ReplyPart: Sendable {
     /// The number of the reply.
-    let number: UInt32
+    package let number: UInt32
     /// The position of the string among those of the reply. An encoded reply is one string.
-    let string: UInt32
-    let totalBytes: Int
-    let bytes: [UInt8]
+    package let string: UInt32
+    package let totalBytes: Int
+    package let bytes: [UInt8]
+
+    package init(number: UInt32, string: UInt32, totalBytes: Int, bytes: [UInt8]) {
+        self.number = number
+        self.string = string
+        self.totalBytes = totalBytes
+        self.bytes = bytes
+    }
 }

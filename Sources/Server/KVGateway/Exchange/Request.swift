@@ -1,28 +1,40 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
-internal import RESP
-internal import Raft
+package import KVStateMachine
+package import RESP
+package import Raft
 
 /// A validated command that gets exactly one reply. The back end starts the requests of a connection in order.
-struct Request {
+package struct Request {
     /// The number of the reply in the connection's ``ReplyQueue``.
-    let reply: UInt32
-    let version: ProtocolVersion
-    var route: SlotRoute = .none
+    package let reply: UInt32
+    package let version: ProtocolVersion
+    package var route: SlotRoute = .none
     /// The range of the request's bytes in the payload.
-    var bytes: Range<Int>
-    let body: Body
+    package var bytes: Range<Int>
+    package let body: Body
     /// The bytes of the arrays in its ``RequestDetails``.
     var ownedBytes = 0
     /// When the back end began to keep it waiting.
     var deferredAt: MonotonicTime = MonotonicTime(nanoseconds: .max)
 
+    package init(
+        reply: UInt32, version: ProtocolVersion, route: SlotRoute = .none, bytes: Range<Int>,
+        body: Body, ownedBytes: Int = 0
+    ) {
+        self.reply = reply
+        self.version = version
+        self.route = route
+        self.bytes = bytes
+        self.body = body
+        self.ownedBytes = ownedBytes
+    }
+
     /// The memory that the request takes while it waits.
     var byteCount: Int { bytes.count + ownedBytes + MemoryLayout<Request>.stride }
 
     /// The kind of a request, which determines how the back end runs it.
-    enum Body {
+    package enum Body {
         /// A read behind no unanswered log command. The bytes are its arguments.
         case read(CommandID, ReadConsistency)
         /// A write, or a read that may have to follow one through the log. The bytes are the whole command.
@@ -31,7 +43,7 @@ struct Request {
         case other
 
         @inline(__always)
-        var commandID: CommandID? {
+        package var commandID: CommandID? {
             switch self {
             case .read(let id, _): id
             case .log(let command): command.id
@@ -42,19 +54,31 @@ struct Request {
 }
 
 /// A command as it will stand in the log, with what admission has to know about it.
-struct LogCommand {
-    let id: CommandID
+package struct LogCommand {
+    package let id: CommandID
     /// For a read: its consistency if it can bypass the log after all. nil for a command that must go through the log.
-    var readConsistency: ReadConsistency?
-    var makesDataGrow: Bool
+    package var readConsistency: ReadConsistency?
+    package var makesDataGrow: Bool
     /// True if it may add far more bytes than it has.
-    var expands: Bool
-    var hasScripts: Bool
+    package var expands: Bool
+    package var hasScripts: Bool
     /// How many elements the reply may have; nil if the reply is always short.
-    var answerElements: Int?
+    package var answerElements: Int?
+
+    package init(
+        id: CommandID, readConsistency: ReadConsistency? = nil, makesDataGrow: Bool, expands: Bool,
+        hasScripts: Bool, answerElements: Int? = nil
+    ) {
+        self.id = id
+        self.readConsistency = readConsistency
+        self.makesDataGrow = makesDataGrow
+        self.expands = expands
+        self.hasScripts = hasScripts
+        self.answerElements = answerElements
+    }
 
     /// The bytes before a command's arguments in the log.
-    static var headerBytes: Int { 2 }
+    package static var headerBytes: Int { 2 }
 }
 
 extension LogCommand {
@@ -71,22 +95,22 @@ extension LogCommand {
 }
 
 /// The parts of a ``Request`` that own memory. Few requests have any, and without them a request is cheap to copy.
-indirect enum RequestDetails {
+package indirect enum RequestDetails {
     case log(LogDetails)
     case other(OtherRequest)
 }
 
 /// The additional data of a ``LogCommand`` that can be retried or is a transaction.
-final class LogDetails {
-    let identity: CommandIdentity
+package final class LogDetails {
+    package let identity: CommandIdentity
     /// For a transaction: its commands that reply with values.
-    let reads: [TransactionRead]
+    package let reads: [TransactionRead]
     /// For a transaction: bytes of replies that the front end will insert.
-    let insertedBytes: Int
+    package let insertedBytes: Int
     /// The command, if it is not in the payload. It is empty until a request from another node has its parts.
-    var large: LargeRequest?
+    package var large: LargeRequest?
 
-    init(_ identity: CommandIdentity, reads: [TransactionRead], insertedBytes: Int) {
+    package init(_ identity: CommandIdentity, reads: [TransactionRead], insertedBytes: Int) {
         self.identity = identity
         self.reads = reads
         self.insertedBytes = insertedBytes
@@ -100,17 +124,24 @@ final class LogDetails {
 }
 
 /// A command inside a transaction whose reply may be as long as a value.
-struct TransactionRead {
-    let command: CommandID
+package struct TransactionRead {
+    package let command: CommandID
     /// The range of its arguments in the transaction's arguments.
-    let arguments: Range<Int>
-    let elements: Int
+    package let arguments: Range<Int>
+    package let elements: Int
     /// The length of the longest earlier command of the transaction, which may have written the value.
-    let minimumBytes: Int
+    package let minimumBytes: Int
+
+    package init(command: CommandID, arguments: Range<Int>, elements: Int, minimumBytes: Int) {
+        self.command = command
+        self.arguments = arguments
+        self.elements = elements
+        self.minimumBytes = minimumBytes
+    }
 }
 
 /// The identity by which a retry of a command is recognized.
-enum CommandIdentity {
+package enum CommandIdentity {
     /// The command has no identity. Only the member itself retries it.
     case none
     case numbered(SessionStamp)
@@ -119,7 +150,7 @@ enum CommandIdentity {
     case named(CommandToken)
 
     /// The same for a sharded store, which keeps the records itself.
-    var retryIdentity: RetryIdentity {
+    package var retryIdentity: RetryIdentity {
         switch self {
         case .none: .none
         case .numbered(let stamp), .blocking(let stamp): .session(stamp)
@@ -137,7 +168,7 @@ enum CommandIdentity {
 }
 
 /// The requests that are not plain reads or writes.
-enum OtherRequest {
+package enum OtherRequest {
     case session(SessionOperation)
     /// The bytes are the whole command.
     case blocking(LogCommand, LogDetails?, BlockingRequest, isStale: Bool)
@@ -178,25 +209,36 @@ enum OtherRequest {
 /// Asks a group to say when it is a blocked client's turn at one of the command's keys.
 ///
 /// The reply is `OK` then, or a null array at the timeout.
-struct TurnRequest {
-    let keyIndexes: [UInt16]
+package struct TurnRequest {
+    package let keyIndexes: [UInt16]
     /// 0 for no timeout.
-    let milliseconds: Int64
+    package let milliseconds: Int64
+
+    package init(keyIndexes: [UInt16], milliseconds: Int64) {
+        self.keyIndexes = keyIndexes
+        self.milliseconds = milliseconds
+    }
 }
 
 /// The arguments of `KV.WATCH`.
-struct WatchRequest {
+package struct WatchRequest {
     /// The point from which a watch starts to report changes.
-    enum Start {
+    package enum Start {
         /// With an initial sync of all keys.
         case beginning
         case now
         case after(ChangePosition, text: String)
     }
 
-    let database: UInt8
-    var prefix: [UInt8] = []
-    var start = Start.beginning
+    package let database: UInt8
+    package var prefix: [UInt8] = []
+    package var start = Start.beginning
+
+    package init(database: UInt8, prefix: [UInt8] = [], start: Start = Start.beginning) {
+        self.database = database
+        self.prefix = prefix
+        self.start = start
+    }
 }
 
 /// The subcommands of `ACL` that read the replicated users.
@@ -206,7 +248,7 @@ enum UserQuestion {
 }
 
 /// A request about the member or the cluster rather than the data. It waits for no read or write.
-enum AdminRequest {
+package enum AdminRequest {
     case time
     /// Replies with `OK`, which shows that the back end has the connection's earlier notices.
     case confirmNotices
@@ -269,7 +311,7 @@ enum AdminRequest {
 }
 
 /// A change by `CONFIG SET` or `CONFIG RESETSTAT`.
-enum ConfigChange {
+package enum ConfigChange {
     case maximumMemory(Int?)
     case evictionPolicy(EvictionPolicy)
     case keyEvents(KeyEvents?)
@@ -300,7 +342,7 @@ enum ConfigChange {
 }
 
 /// The parameters that `CONFIG GET` shows, under the names of Redis if it has them.
-enum ConfigParameter: String, CaseIterable {
+package enum ConfigParameter: String, CaseIterable {
     case aclLogLength = "acllog-max-len"
     case appendOnly = "appendonly"
     case appendSync = "appendfsync"

@@ -1,36 +1,36 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
+package import KVStateMachine
 internal import RESP
-internal import Raft
+package import Raft
 
 /// Everything that a front end sends to the back end at once.
 package final class RequestBatch: @unchecked Sendable {
     /// False if the batch has only statistics and acknowledgements, which can wait until the back end wakes up anyway.
-    package internal(set) var isUrgent = false
+    package var isUrgent = false
 
     /// For a batch on a link, the receiver sets this to the link's index in its ``ClientTable``.
-    var frontEnd: Int
-    var header = BatchSequence.Header()
+    package var frontEnd: Int
+    package var header = BatchSequence.Header()
     /// The order of everything in the batch.
-    var entries: [Entry] = []
-    var messages: [Message] = []
+    package var entries: [Entry] = []
+    package var messages: [Message] = []
     /// The encoded commands that the requests refer to.
-    var payload = ByteWriter()
+    package var payload = ByteWriter()
     /// What the front end has counted since its previous batch.
     var statistics = GatewayStatistics()
     var commands = CommandReport()
     var audited: [AuditRecord] = []
     var usage = FrontEndUsage()
     /// On a link: the directory's log index of the ``Definitions`` that the front end has seen.
-    var directoryIndex: UInt64 = 0
+    package var directoryIndex: UInt64 = 0
 
     /// The number of requests in the payload, including those that went to a group instead.
     var requestCount: Int { max(entries.count, Int(statistics.commandsProcessed)) }
 
     /// One item of the batch: a request, or a placeholder for a message. It is a plain value, so that the common
     /// requests cost no reference counting.
-    enum Entry {
+    package enum Entry {
         case request(slot: UInt32, Request)
         /// The next of the ``RequestBatch/messages``.
         case message
@@ -38,14 +38,14 @@ package final class RequestBatch: @unchecked Sendable {
 
     /// A request with details, a notice or the result of a survey, stored outside the entries because it may own
     /// memory.
-    enum Message {
+    package enum Message {
         case request(slot: UInt32, Request, RequestDetails)
         case notice(slot: UInt32, Notice)
         /// A front end's result of a ``ClientSurvey``.
         case surveyed(number: UInt64, [SurveyedClient])
     }
 
-    init(frontEnd: Int) { self.frontEnd = frontEnd }
+    package init(frontEnd: Int) { self.frontEnd = frontEnd }
 }
 
 /// The memory that one front end holds for its clients.
@@ -58,7 +58,7 @@ struct FrontEndUsage: Equatable {
 }
 
 /// A message about a connection that gets no reply, and does not wait behind the connection's requests.
-enum Notice {
+package enum Notice {
     case connected(generation: UInt32, clientID: UInt64)
     /// The connection accepts no more commands. It wants no more events, and stops waiting for keys.
     case closing
@@ -100,24 +100,36 @@ enum Notice {
 }
 
 /// What a front end still holds for a connection after it has written to the socket. Usually that is nothing.
-struct Backlog: Equatable {
+package struct Backlog: Equatable {
     /// Bytes of replies that are ready to be sent, without lent values.
-    var unsentBytes = 0
+    package var unsentBytes = 0
     /// The same, plus replies that wait for earlier ones.
-    var replyBytes = 0
+    package var replyBytes = 0
     /// True while the front end buffers more input than every connection is assured of.
     var hasLongRequest = false
     /// True once the client has received a long reply completely.
     var hasTakenLongReply = false
-    var excused: ExcusedBytes = ExcusedBytes()
+    package var excused: ExcusedBytes = ExcusedBytes()
+
+    package init(unsentBytes: Int = 0, replyBytes: Int = 0, excused: ExcusedBytes = ExcusedBytes())
+    {
+        self.unsentBytes = unsentBytes
+        self.replyBytes = replyBytes
+        self.excused = excused
+    }
 }
 
 /// The unsent replies that do not hold a connection's commands back, because its client writes before it reads.
-struct ExcusedBytes: Equatable {
+package struct ExcusedBytes: Equatable {
     /// A part of ``Backlog/unsentBytes``.
-    var own: Int = 0
+    package var own: Int = 0
     /// Bytes of lent values.
-    var lent: Int = 0
+    package var lent: Int = 0
+
+    package init(own: Int = 0, lent: Int = 0) {
+        self.own = own
+        self.lent = lent
+    }
 
     var total: Int { own + lent }
 }

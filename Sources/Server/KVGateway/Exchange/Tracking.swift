@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
+package import KVStateMachine
 
 /// The options of `CLIENT TRACKING ON`.
-struct TrackingSettings {
+package struct TrackingSettings {
     /// Which keys a connection gets invalidations for.
-    enum Mode {
+    package enum Mode {
         /// The keys that it has read.
         case reads
         /// The keys that it has read after `CLIENT CACHING YES`.
@@ -16,32 +16,49 @@ struct TrackingSettings {
         case broadcast
     }
 
-    var mode = Mode.reads
+    package var mode = Mode.reads
     /// Sorted. The empty prefix matches all keys.
-    var prefixes: [[UInt8]] = []
+    package var prefixes: [[UInt8]] = []
     /// The id of the client that receives the invalidations; nil for the connection itself.
     var redirect: UInt64?
     /// True if the connection's own writes cause no invalidations for it (`NOLOOP`).
-    var ignoresOwnWrites = false
+    package var ignoresOwnWrites = false
+
+    package init(mode: Mode = Mode.reads, prefixes: [[UInt8]] = [], ignoresOwnWrites: Bool = false)
+    {
+        self.mode = mode
+        self.prefixes = prefixes
+        self.ignoresOwnWrites = ignoresOwnWrites
+    }
 
     /// The approximate memory of the prefixes in the front end and the back end.
     var byteCount: Int { prefixes.reduce(0) { $0 + $1.count + Invalidation.keyOverhead } }
 }
 
 /// What the back end has to know about one request of a tracking connection. It travels in the same batch as the request.
-struct TrackedRequest {
+package struct TrackedRequest {
     /// The number of the request's reply.
-    var reply: UInt32
+    package var reply: UInt32
     /// The keys that the request reads.
-    var keys: [[UInt8]] = []
+    package var keys: [[UInt8]] = []
     /// Set if the back end has to find the request in the ``CommandTrace`` of its log entry.
-    var fingerprint: Fingerprint?
+    package var fingerprint: Fingerprint?
     /// True if the keys that its scripts read are to be tracked.
-    var tracksScriptReads = false
+    package var tracksScriptReads = false
+
+    package init(
+        reply: UInt32, keys: [[UInt8]] = [], fingerprint: Fingerprint? = nil,
+        tracksScriptReads: Bool = false
+    ) {
+        self.reply = reply
+        self.keys = keys
+        self.fingerprint = fingerprint
+        self.tracksScriptReads = tracksScriptReads
+    }
 }
 
 /// What a client has to remove from its cache.
-enum Invalidation {
+package enum Invalidation {
     case keys([[UInt8]])
     case all
 
@@ -55,7 +72,7 @@ enum Invalidation {
 }
 
 /// A ``Notice`` about client-side caching.
-enum TrackingNotice: Sendable {
+package enum TrackingNotice: Sendable {
     /// On a link: turns tracking on, or changes its settings. The directory's back end does the redirecting.
     case started(TrackingSettings)
     case request(TrackedRequest)
@@ -66,7 +83,7 @@ enum TrackingNotice: Sendable {
 }
 
 /// A ``ConnectionEvent`` about client-side caching.
-enum TrackingEvent {
+package enum TrackingEvent {
     /// For a tracking connection.
     case invalidate(Invalidation)
     /// For the target of a `REDIRECT`.

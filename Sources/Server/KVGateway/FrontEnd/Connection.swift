@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
-internal import RESP
-internal import Raft
+package import KVStateMachine
+package import RESP
+package import Raft
 
 /// The result of trying to start a command or a request.
-enum Step {
+package enum Step {
     /// It has been answered, or its reply is owed.
     case done
     /// Nothing was done. It has to be tried again later.
@@ -13,37 +13,37 @@ enum Step {
 }
 
 /// Owns the state of one client connection, and is how commands reply and send requests.
-final class Connection {
-    let id: ConnectionID
-    let context: FrontEndContext
-    var info: ClientInfo
-    var login: Login
-    var input = ConnectionInput()
-    @safe @exclusivity(unchecked) var replies = ReplyQueue()
-    @safe @exclusivity(unchecked) var calls = CallState()
-    var socket = SocketState()
+package final class Connection {
+    package let id: ConnectionID
+    package let context: FrontEndContext
+    package var info: ClientInfo
+    package var login: Login
+    package var input = ConnectionInput()
+    @safe @exclusivity(unchecked) package var replies = ReplyQueue()
+    @safe @exclusivity(unchecked) package var calls = CallState()
+    package var socket = SocketState()
     /// The protocol of the replies to the following commands.
-    var version = ProtocolVersion.resp2
-    var database: UInt8 = 0
-    var consistency = ReadConsistency.linearizable
-    var transaction = ConnectionTransaction()
-    var subscriptions = Subscriptions()
+    package var version = ProtocolVersion.resp2
+    package var database: UInt8 = 0
+    package var consistency = ReadConsistency.linearizable
+    package var transaction = ConnectionTransaction()
+    package var subscriptions = Subscriptions()
     var tokens = TokenQuota()
-    var modes = ConnectionModes()
+    package var modes = ConnectionModes()
     var redirection: Redirection = .none
     var exportOptions: ExportOptions = ExportOptions()
     /// The number of the reply to the latest `INFO`.
     var lastInfoReply: UInt32?
     /// nil unless the cluster is sharded.
-    var routing: (any ConnectionRouting)?
+    package var routing: (any ConnectionRouting)?
     /// nil unless the connection waits for its client to read, or has input that was read ahead.
     @safe @exclusivity(unchecked) var overflow: ConnectionOverflow?
     /// nil unless the connection has, or waits for, one of the ``LargeTurns``.
     @safe @exclusivity(unchecked) var large: LargeInput?
     /// The reply that has an effect on this connection, if one is owed.
-    private(set) var awaited: AwaitedReply?
+    package private(set) var awaited: AwaitedReply?
     /// True if the connection takes no more commands, and closes when its replies are sent.
-    private(set) var isClosing = false
+    package private(set) var isClosing = false
     /// The bytes that are counted for it in the front end's ``FrontEndUsage``.
     private var usage = FrontEndUsage()
 
@@ -56,7 +56,7 @@ final class Connection {
     }
 
     /// True while a blocking command waits for a key.
-    var isBlocked: Bool {
+    package var isBlocked: Bool {
         if case .blocking = awaited?.effect { true } else { false }
     }
 
@@ -82,17 +82,17 @@ final class Connection {
 
     /// See ``ConnectionOverflow/excused``.
     @inline(__always)
-    var excused: ExcusedBytes { overflow?.excused ?? ExcusedBytes() }
+    package var excused: ExcusedBytes { overflow?.excused ?? ExcusedBytes() }
 
     /// The unsent bytes that hold the connection's commands back.
-    var limitedOutputBytes: Int { replies.outputBytes - excused.total }
+    package var limitedOutputBytes: Int { replies.outputBytes - excused.total }
 
     // MARK: Replying
 
     /// Answers the current command now. The reply is sent after the earlier ones.
     @inline(__always)
     @discardableResult
-    func answer(_ body: (ReplyWriter, inout [UInt8]) -> Void) -> Step {
+    package func answer(_ body: (ReplyWriter, inout [UInt8]) -> Void) -> Step {
         scheduleFlush()
         let writer = ReplyWriter(version: version)
         calls.note(.answered)
@@ -117,13 +117,13 @@ final class Connection {
     }
 
     @discardableResult
-    func refuse(_ text: String) -> Step { refuse(Array(text.utf8)) }
+    package func refuse(_ text: String) -> Step { refuse(Array(text.utf8)) }
 
-    func refuse(_ error: KVError) -> Step { refuse(error.text) }
+    package func refuse(_ error: KVError) -> Step { refuse(error.text) }
 
     /// Has the next flush look at the connection, and lends it an output buffer.
     @inline(__always)
-    func scheduleFlush() {
+    package func scheduleFlush() {
         if socket.isScheduled { return }
         socket.isScheduled = true
         context.flushQueue.add(id.index)
@@ -187,7 +187,7 @@ final class Connection {
         return .done
     }
 
-    func notify(_ notice: Notice) {
+    package func notify(_ notice: Notice) {
         context.outbox.send(.notice(slot: id.index, notice))
         routing?.repeatToGroups(notice)
     }
@@ -197,7 +197,7 @@ final class Connection {
     }
 
     /// Gives up the awaited reply, for which the client gets nothing.
-    func cancel(_ number: UInt32) {
+    package func cancel(_ number: UInt32) {
         _ = takeAwaited()
         replies.complete(number) { _ in }
     }
@@ -213,7 +213,7 @@ final class Connection {
         input.queued.add(byteCount + 128, to: context.outbox.sequence)
     }
 
-    func expect(_ number: UInt32, _ effect: AwaitedReply.Effect) {
+    package func expect(_ number: UInt32, _ effect: AwaitedReply.Effect) {
         assert(awaited == nil, "a connection awaits two replies")
         awaited = AwaitedReply(number: number, effect: effect)
         input.awaitsReply = true
@@ -279,7 +279,7 @@ final class Connection {
     // MARK: Ending
 
     /// Takes no more commands, and closes the connection once the replies that it is owed have been sent.
-    func beginClosing() {
+    package func beginClosing() {
         scheduleFlush()
         guard !isClosing else { return input.refusedBytes = 0 }
         isClosing = true

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// Owns the modes in which a connection's commands need the ``ModalDispatcher``.
-struct ConnectionModes {
+package struct ConnectionModes {
     /// Which commands get a reply.
     enum Replies {
         case on, off
@@ -13,7 +13,7 @@ struct ConnectionModes {
 
     var replies = Replies.on { didSet { update() } }
     /// nil while tracking is off.
-    var tracking: ConnectionTracking? { didSet { update() } }
+    package var tracking: ConnectionTracking? { didSet { update() } }
     /// Set while further commands may join the awaited change of subscriptions: the place of its command, and its batch.
     var subscriptionChange: (command: UInt16, batch: UInt64)? { didSet { update() } }
     /// True from a change of users until its reply. Other commands wait, so that they see the new users.

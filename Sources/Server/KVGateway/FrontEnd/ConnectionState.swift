@@ -5,7 +5,7 @@ internal import RESP
 internal import Raft
 
 /// A connection's input that has not become requests yet, and the reasons for which it waits.
-struct ConnectionInput {
+package struct ConnectionInput {
     var unread = UnreadBytes()
     /// The progress inside a command that has arrived in part.
     var parser: RequestParser?
@@ -14,7 +14,7 @@ struct ConnectionInput {
     /// See ``RequestOutbox/awaitAcknowledgement(for:mark:)``.
     var waitMark: UInt64 = 0
     /// True if ``unread`` starts with a command that has to wait.
-    var isStalled = false
+    package var isStalled = false
     /// True once the client has sent an administrative command behind which its writes may wait.
     var holdsWrites: Bool = false
     /// True if the next command depends on a reply.
@@ -23,7 +23,7 @@ struct ConnectionInput {
     var isPaused = false
     var hasEnded = false
     /// See ``FrontEnd/abandonQueries(of:)``.
-    var isAbandoned: Bool = false
+    package var isAbandoned: Bool = false
     /// True while the next command waits for the end of `CLIENT PAUSE`.
     var isSuspended = false
     /// The buffer size that a long command needs, while the back end has not granted it; otherwise 0.
@@ -42,7 +42,7 @@ struct ConnectionInput {
 }
 
 /// What the front end knows about a connection's socket.
-struct SocketState {
+package struct SocketState {
     /// True if the connection is in the ``FlushQueue``.
     var isScheduled = false
     /// True if the socket takes no output for now.
@@ -53,7 +53,7 @@ struct SocketState {
     /// See ``ConnectionSink/endOutput(of:)``.
     var hasEndedOutput: Bool = false
     /// Set once the socket is gone: until when the remaining writes may run, in milliseconds.
-    var lingersUntil: UInt64?
+    package var lingersUntil: UInt64?
     /// True if `CLIENT KILL` has evicted the connection, rather than a lack of memory.
     var isKilled = false
     /// What the sink was last told to wait for.
@@ -69,7 +69,7 @@ struct SocketState {
 }
 
 /// The user of a connection.
-struct Login {
+package struct Login {
     /// nil until the client has authenticated, if it has to.
     private(set) var user: User?
     /// The password that the client gave; nil if it needed none.
@@ -77,7 +77,7 @@ struct Login {
     /// True if the user's commands have to be checked.
     private(set) var isRestricted: Bool
     /// See ``FrontEnd/Kind/http``.
-    var endsWithPassword = false
+    package var endsWithPassword = false
 
     /// When the client logged in, in milliseconds on the monotonic clock.
     var since: UInt64
@@ -116,8 +116,8 @@ package struct SocketDescription {
 }
 
 /// What `CLIENT LIST` and the audit log say about a connection.
-struct ClientInfo {
-    let id: UInt64
+package struct ClientInfo {
+    package let id: UInt64
     let address: String
     var socket = SocketDescription()
     /// Milliseconds on the monotonic clock.
@@ -127,7 +127,7 @@ struct ClientInfo {
     var libraryName = ""
     var libraryVersion = ""
     var lastCommand: CommandID?
-    var commandCount: UInt64 = 0
+    package var commandCount: UInt64 = 0
     /// How often the parser has started one or more of its commands.
     var pipelineCount: UInt64 = 0
     var roles: CountedRoles = CountedRoles()
@@ -136,10 +136,10 @@ struct ClientInfo {
     var isNoTouch = false
     var acceptsRedirects = false
     /// The number of commands that the front end has refused.
-    var refusalCount = 0
+    package var refusalCount = 0
     /// Whether ``FailedWatches`` counts the error of the last refusal.
     var lastRefusalFailsWatch: Bool = false
-    var view = ClientView()
+    package var view = ClientView()
 
     init(id: UInt64, address: String, connectedAt: UInt64) {
         self.id = id
@@ -167,12 +167,12 @@ struct TokenQuota {
 }
 
 /// An owed reply that changes the state of its connection when it arrives. Later commands wait for it.
-struct AwaitedReply {
+package struct AwaitedReply {
     let number: UInt32
     let effect: Effect
 
     /// The change that an awaited reply makes to its connection.
-    enum Effect {
+    package enum Effect {
         /// An admin command after `MULTI`: the reply becomes part of the reply to `EXEC`.
         case insertIntoTransaction
         /// `EXEC` of a transaction with `SELECT`: the database changes if the transaction runs.

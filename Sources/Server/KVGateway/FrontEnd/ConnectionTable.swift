@@ -3,7 +3,7 @@
 internal import KVStateMachine
 
 /// Owns the open connections of one front end.
-final class ConnectionTable {
+package final class ConnectionTable {
     private var slots: [Connection?] = []
     /// The ids that the next connections get.
     private var free: [ConnectionID] = []
@@ -14,7 +14,7 @@ final class ConnectionTable {
     init(counter: ConnectionCounter) { self.counter = counter }
 
     /// The connections of clients.
-    var all: [Connection] {
+    package var all: [Connection] {
         assert(WorkProbe.note(visits: slots.count))
         return slots.compactMap { $0?.info.id == Self.internalID ? nil : $0 }
     }
@@ -29,7 +29,7 @@ final class ConnectionTable {
     private static var internalID: UInt64 { .max }
 
     /// The connection with this id; nil if it has ended.
-    subscript(id: ConnectionID) -> Connection? {
+    package subscript(id: ConnectionID) -> Connection? {
         @inline(__always) get {
             guard id.index < slots.count, let connection = slots[Int(id.index)], connection.id == id
             else { return nil }
@@ -37,7 +37,7 @@ final class ConnectionTable {
         }
     }
 
-    subscript(slot slot: UInt32) -> Connection? { slots[Int(slot)] }
+    package subscript(slot slot: UInt32) -> Connection? { slots[Int(slot)] }
 
     /// Adds a connection and announces it to the back end; nil if the member has too many.
     func add(_ address: String, in context: FrontEndContext) -> Connection? {
@@ -56,7 +56,7 @@ final class ConnectionTable {
     }
 
     /// Adds a connection without a client, on which the front end itself sends requests to groups. It never ends.
-    func addInternal(in context: FrontEndContext) -> Connection {
+    package func addInternal(in context: FrontEndContext) -> Connection {
         let connection: Connection = Connection(
             ConnectionID(index: UInt32(slots.count), generation: 0),
             ClientInfo(id: Self.internalID, address: "", connectedAt: context.now), context)

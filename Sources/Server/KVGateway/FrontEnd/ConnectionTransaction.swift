@@ -11,21 +11,21 @@ struct InsertedReply {
 }
 
 /// Owns the keys that a connection watches and the commands that it has queued since `MULTI`.
-struct ConnectionTransaction {
+package struct ConnectionTransaction {
     /// True between `MULTI` and `EXEC`.
-    private(set) var isQueuing = false
+    package private(set) var isQueuing = false
     /// True if a `WATCH` has failed or a command was refused while queuing, so that `EXEC` must fail.
-    private(set) var isAborted = false
+    package private(set) var isAborted = false
     /// The approximate memory that the transaction takes.
     private(set) var byteCount = 0
     /// The database that `SELECT` has chosen inside the transaction.
-    var database: UInt8?
+    package var database: UInt8?
     /// In a sharded cluster, the slot of the watched keys and of the commands so far.
-    var slot: UInt16?
+    package var slot: UInt16?
     /// True if there are keys in other slots too.
-    var spansSlots: Bool = false
+    package var spansSlots: Bool = false
     /// In a sharded cluster, true if it changes functions, scripts or indexes, and so runs in the directory.
-    var changesDefinitions: Bool = false
+    package var changesDefinitions: Bool = false
     /// True while a command runs whose reply belongs into the reply to `EXEC`.
     var isCapturingReply = false
 
@@ -34,7 +34,7 @@ struct ConnectionTransaction {
     private(set) var large: LargeRequest?
     private(set) var watchedCount = 0
     var failedWatches: FailedWatches = FailedWatches()
-    var pendingWatches: PendingWatches = PendingWatches()
+    package var pendingWatches: PendingWatches = PendingWatches()
     private var reads: [TransactionRead] = []
     private var longestCommand = 0
     private var inserted: [InsertedReply] = []

@@ -21,16 +21,16 @@ package final class FrontEnd {
     /// The sockets. Set it before the first connection.
     package var sink: (any ConnectionSink)?
 
-    let number: Int
-    let context: FrontEndContext
-    let connections: ConnectionTable
+    package let number: Int
+    package let context: FrontEndContext
+    package let connections: ConnectionTable
     private let parser: CommandParser
     private let overflows: OverflowMonitor
     private var slowClients = SlowClientMonitor()
     private var idleTimeout = IdleTimeout()
     private var arrived: [ReplyBatch] = []
 
-    init(
+    package init(
         number: Int, _ options: GatewayOptions, view: MemberView, counter: ConnectionCounter,
         _ pool: OverflowPool, now: MonotonicTime
     ) {
@@ -174,17 +174,17 @@ package final class FrontEnd {
     }
 
     /// Sends the urgent requests for the groups of a sharded cluster.
-    func sendToGroups() { links?.send(isFlushed: false) }
+    package func sendToGroups() { links?.send(isFlushed: false) }
 
-    func takeRequests() -> RequestBatch? {
+    package func takeRequests() -> RequestBatch? {
         guard let batch = context.outbox.takeBatch() else { return nil }
         context.meter.complete(batch)
         return batch
     }
 
-    func reuse(_ batch: RequestBatch) { context.outbox.reuse(batch) }
+    package func reuse(_ batch: RequestBatch) { context.outbox.reuse(batch) }
 
-    func receive(_ batch: ReplyBatch) {
+    package func receive(_ batch: ReplyBatch) {
         context.receive(headerOf: batch)
         let router = ReplyRouter(connections: connections, context: context, meter: context.meter)
         router.meter.beginReplies(at: context.options.process.services.currentTime?())
@@ -206,7 +206,7 @@ package final class FrontEnd {
     }
 
     /// Sends the replies that are ready, resumes stalled connections, and closes those that have ended.
-    func flush() {
+    package func flush() {
         guard let sink else { return }
         links?.receive()
         if context.load.hasWaitingClients {

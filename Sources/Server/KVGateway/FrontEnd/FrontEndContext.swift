@@ -5,27 +5,27 @@ internal import RESP
 internal import Raft
 
 /// Owns what the connections of one front end share: settings, the time, the member's state and the outgoing queues.
-final class FrontEndContext {
-    let options: GatewayOptions
+package final class FrontEndContext {
+    package let options: GatewayOptions
     /// The number of the I/O thread from 1 on; 0 if there are no I/O threads.
     let threadNumber: Int
     let commands = CommandTable()
-    let meter = CommandMeter()
+    package let meter = CommandMeter()
     let counters: FrontEndCounters = FrontEndCounters()
-    var outbox: RequestOutbox
+    package var outbox: RequestOutbox
     /// nil if the cluster cannot become sharded.
-    var links: (any FrontEndLinks)?
+    package var links: (any FrontEndLinks)?
     var flushQueue = FlushQueue()
     var logins: LoginIndex = LoginIndex()
     /// The connections whose redirected invalidations wait for a reply.
     var redirecting: [ConnectionID] = []
     var heldInvalidations: HeldInvalidations = HeldInvalidations()
-    var view: MemberView { didSet { requestLimits = view.requestLimits(options) } }
+    package var view: MemberView { didSet { requestLimits = view.requestLimits(options) } }
     /// The limits for authenticated clients.
     @safe @exclusivity(unchecked) private(set) var requestLimits: RequestLimits
     private(set) var load = MemberLoad()
     /// Milliseconds on the monotonic clock.
-    var now: UInt64 = 0
+    package var now: UInt64 = 0
     /// Cluster time minus ``now``, as of the last reply batch.
     private var clusterOffset: Int64 = 0
 
@@ -39,7 +39,7 @@ final class FrontEndContext {
     }
 
     /// An estimate of cluster time in milliseconds, good enough to check that an expiry time does not overflow.
-    var clusterTime: Int64 { Int64(now) &+ clusterOffset }
+    package var clusterTime: Int64 { Int64(now) &+ clusterOffset }
 
     func receive(headerOf batch: ReplyBatch) {
         outbox.receive(batch.header)

@@ -3,7 +3,7 @@
 internal import SwiftRaftSupport
 
 /// Owns the `WATCH` commands of one connection whose revisions have not arrived.
-struct PendingWatches {
+package struct PendingWatches {
     /// One `WATCH`.
     struct Watch {
         let keys: [[UInt8]]
@@ -19,7 +19,7 @@ struct PendingWatches {
     /// The watches of earlier generations are cancelled.
     private var generation: UInt32 = 0
 
-    var isEmpty: Bool { byteCount == 0 }
+    package var isEmpty: Bool { byteCount == 0 }
 
     /// - Parameter count: The memory of the keys, which is more than 0.
     mutating func add(_ keys: [[UInt8]], in database: UInt8, byteCount count: Int, as reply: UInt32)

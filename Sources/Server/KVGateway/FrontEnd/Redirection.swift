@@ -11,7 +11,7 @@ internal import SwiftRaftNumerics
 /// disconnected after the reply, so that it resolves its host name again. A cluster client would just come back, so it needs
 /// `-MOVED`. Without sharding it cannot be told from a plain client, and gets that reply from its second attempt on. A client
 /// that does not follow it is disconnected too.
-enum Redirection: Equatable {
+package enum Redirection: Equatable {
     case none
     /// A command is being refused.
     case refusing
@@ -86,7 +86,7 @@ enum Redirection: Equatable {
 
     /// Answers a Sentinel or Cluster command with the successor's addresses.
     /// - Returns: nil if the client is to see this cluster, as stale readers and kvd's own clients do.
-    static func answer(_ question: LeaderQuestion, on connection: Connection) -> Step? {
+    package static func answer(_ question: LeaderQuestion, on connection: Connection) -> Step? {
         let view: ClientView = connection.info.view
         guard let successor = connection.context.view.successor, !view.isForwarded,
             connection.consistency != .stale || successor.isFrozen,

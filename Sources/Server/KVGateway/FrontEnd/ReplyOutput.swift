@@ -26,7 +26,7 @@ enum ExternalReply {
 ///
 /// Long values are not copied. They are sent straight from the store, and only the bytes around them are here. So such a
 /// reply takes no memory, however slowly the client reads it. The same holds for a ``SpooledReply``.
-struct ReplyOutput {
+package struct ReplyOutput {
     /// The output without the external parts.
     var bytes: [UInt8] = []
     /// The bytes at the start that have been sent.
@@ -57,7 +57,7 @@ struct ReplyOutput {
     var count: Int { ownCount + lentBytes }
 
     /// The unsent bytes without lent values.
-    var ownCount: Int { bytes.count - sentBytes + spooledBytes + pieceBytes }
+    package var ownCount: Int { bytes.count - sentBytes + spooledBytes + pieceBytes }
 
     /// The memory in use. It is not the capacity, which depends on the allocator and would make simulations differ.
     var heldBytes: Int { bytes.count + pieceBytes }

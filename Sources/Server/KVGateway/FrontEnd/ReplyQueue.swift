@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import RESP
+package import RESP
 
 /// Owns the replies of one connection: those that are owed, in request order, and those that are not sent yet.
 ///
 /// The next reply is written straight into the output. One that arrives early waits as bytes, so a pipeline of local
 /// commands behind a write costs no allocation per reply.
-struct ReplyQueue {
+package struct ReplyQueue {
     /// The kind of request that a reply is owed to.
-    enum Kind {
+    package enum Kind {
         /// A read that bypasses the log.
         case read
         /// A read that may go through the log.
@@ -25,7 +25,7 @@ struct ReplyQueue {
     }
 
     /// An owed reply.
-    struct Slot {
+    package struct Slot {
         let version: ProtocolVersion
         let kind: Kind
         /// True if the client does not want the reply (`CLIENT REPLY`).
@@ -46,15 +46,16 @@ struct ReplyQueue {
         }
 
         @inline(__always)
-        init(version: ProtocolVersion, kind: Kind, _ stamp: CallStamp, position: UInt32, count: Int)
-        {
+        package init(
+            version: ProtocolVersion, kind: Kind, _ stamp: CallStamp, position: UInt32, count: Int
+        ) {
             self.init(version: version, kind: kind)
             (self.stamp, requestPosition, length) = (stamp, position, count)
         }
     }
 
     /// The replies that can be sent.
-    private(set) var output = ReplyOutput()
+    package private(set) var output = ReplyOutput()
     /// The number of owed replies to commands that may be in the log. A read has to stay behind those.
     private(set) var logCommandCount = 0
     /// The number of awaited replies to admin requests, and how many of those are batched.
@@ -80,10 +81,10 @@ struct ReplyQueue {
     var owedCount: Int { Int(next &- first) }
 
     /// The number of the reply that was last added.
-    var lastNumber: UInt32 { next &- 1 }
+    package var lastNumber: UInt32 { next &- 1 }
 
     /// True if no reply is owed.
-    var isSettled: Bool { next == first }
+    package var isSettled: Bool { next == first }
 
     var owesAdminReply: Bool { adminCounts.all > 0 }
 
@@ -97,7 +98,7 @@ struct ReplyQueue {
     var ownBytes: Int { output.ownCount - output.spooledBytes + earlyBytes }
 
     /// The bytes of the replies that wait for earlier ones.
-    var earlyBytes: Int { early.count &+ earlyHeldBytes }
+    package var earlyBytes: Int { early.count &+ earlyHeldBytes }
 
     /// The memory that the queue has allocated.
     var heldBytes: Int {
@@ -113,22 +114,24 @@ struct ReplyQueue {
     var isEmpty: Bool { isSettled && !hasOutput }
 
     /// The end of the queue, before a command adds its reply.
-    struct Mark {
+    package struct Mark {
         /// The number that the reply gets if it is owed.
-        let number: UInt32
+        package let number: UInt32
         fileprivate let outputBytes: Int
     }
 
-    var mark: Mark { Mark(number: next, outputBytes: output.bytes.count) }
+    package var mark: Mark { Mark(number: next, outputBytes: output.bytes.count) }
 
     /// True if the reply is not in the output yet.
     func isOwed(_ number: UInt32) -> Bool { number &- first < next &- first }
 
     /// True if the reply is owed and has not been provided.
-    func isAwaited(_ number: UInt32) -> Bool { isOwed(number) && !slots[index(number)].isReady }
+    package func isAwaited(_ number: UInt32) -> Bool {
+        isOwed(number) && !slots[index(number)].isReady
+    }
 
     /// Drops the reply of the command that has just been started, now or when it arrives.
-    mutating func discardReplies(since mark: Mark) {
+    package mutating func discardReplies(since mark: Mark) {
         output.bytes.removeSubrange(mark.outputBytes...)
         for offset in 0..<next &- mark.number {
             slots[index(mark.number &+ offset)].isDiscarded = true
@@ -138,7 +141,7 @@ struct ReplyQueue {
 
     /// Adds an owed reply and returns its number.
     @inline(__always)
-    mutating func owe(_ slot: Slot) -> UInt32 {
+    package mutating func owe(_ slot: Slot) -> UInt32 {
         if owedCount == slots.count { grow() }
         let number = next
         slots[index(number)] = slot
@@ -187,7 +190,7 @@ struct ReplyQueue {
     }
 
     /// Sends something that answers no command, before all replies that are still owed.
-    mutating func push(_ body: (inout [UInt8]) -> Void) { body(&output.bytes) }
+    package mutating func push(_ body: (inout [UInt8]) -> Void) { body(&output.bytes) }
 
     /// Adds a reply that is known at once.
     @inline(__always)

@@ -1,17 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import KVStateMachine
-internal import RESP
+package import RESP
 internal import Raft
 
 /// Delivers the messages of a ``ReplyBatch`` to the connections. It owns nothing.
-struct ReplyRouter {
-    let connections: ConnectionTable
-    let context: FrontEndContext
-    let meter: CommandMeter
+package struct ReplyRouter {
+    package let connections: ConnectionTable
+    package let context: FrontEndContext
+    package let meter: CommandMeter
+
+    package init(connections: ConnectionTable, context: FrontEndContext, meter: CommandMeter) {
+        self.connections = connections
+        self.context = context
+        self.meter = meter
+    }
 
     @inline(__always)
-    func deliver(
+    package func deliver(
         _ reply: ShortReply, _ payload: UnsafeRawBufferPointer, number: UInt32, to id: ConnectionID
     ) {
         guard let connection = connections[id] else { return }
@@ -24,7 +30,7 @@ struct ReplyRouter {
     }
 
     /// Delivers the reply of a group.
-    func complete(
+    package func complete(
         _ number: UInt32, with reply: Reply, _ payload: UnsafeRawBufferPointer, on id: ConnectionID
     ) {
         guard case .short(let short) = reply else {
@@ -47,7 +53,7 @@ struct ReplyRouter {
     }
 
     @inline(never)
-    func deliver(_ message: ReplyBatch.Message, _ payload: UnsafeRawBufferPointer) {
+    package func deliver(_ message: ReplyBatch.Message, _ payload: UnsafeRawBufferPointer) {
         switch message {
         case .reply(let id, let number, let reply):
             guard let connection = connections[id] else { return }
@@ -295,7 +301,7 @@ struct ReplyRouter {
 
 extension ReplyWriter {
     /// Appends an event of `KV.WATCH`: its name, the revision, the key, the value and the expiry time.
-    func append(_ event: ChangeEvent, clockLead: Int64 = 0, to out: inout [UInt8]) {
+    package func append(_ event: ChangeEvent, clockLead: Int64 = 0, to out: inout [UInt8]) {
         beginPush(6, to: &out)
         bulk("change", to: &out)
         bulk(event.name.description, to: &out)

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
+package import Raft
 
 /// Owns the batch that a front end is filling for the back end.
-struct RequestOutbox {
-    private(set) var sequence = BatchSequence()
+package struct RequestOutbox {
+    package private(set) var sequence = BatchSequence()
     /// The memory that the front end holds. Every batch reports it.
     var usage = FrontEndUsage()
 
@@ -18,18 +18,18 @@ struct RequestOutbox {
 
     private static var keptBytes: Int { 1 << 20 }
 
-    init(frontEnd: Int) { batch = RequestBatch(frontEnd: frontEnd) }
+    package init(frontEnd: Int) { batch = RequestBatch(frontEnd: frontEnd) }
 
-    var isUrgent: Bool { batch.isUrgent || sequence.isUrgent }
+    package var isUrgent: Bool { batch.isUrgent || sequence.isUrgent }
 
     /// The bytes of the batch's requests.
-    var payload: ByteWriter {
+    package var payload: ByteWriter {
         _read { yield batch.payload }
         _modify { yield &batch.payload }
     }
 
     /// Removes the end of the payload, and returns it. If that is most of a large payload, it is not copied.
-    mutating func removePayload(from start: Int) -> [UInt8] {
+    package mutating func removePayload(from start: Int) -> [UInt8] {
         guard batch.payload.bytes.count > max(Self.keptBytes, 2 * start) else {
             defer { batch.payload.bytes.removeSubrange(start...) }
             return Array(batch.payload.bytes[start...])
@@ -41,19 +41,19 @@ struct RequestOutbox {
     }
 
     @inline(__always)
-    mutating func count(_ change: (inout GatewayStatistics) -> Void) {
+    package mutating func count(_ change: (inout GatewayStatistics) -> Void) {
         change(&batch.statistics)
         hasChanges = true
     }
 
     @inline(__always)
-    mutating func send(_ request: Request, slot: UInt32) {
+    package mutating func send(_ request: Request, slot: UInt32) {
         batch.entries.append(.request(slot: slot, request))
         batch.isUrgent = true
         hasChanges = true
     }
 
-    mutating func send(_ message: consuming RequestBatch.Message, isUrgent: Bool = true) {
+    package mutating func send(_ message: consuming RequestBatch.Message, isUrgent: Bool = true) {
         batch.entries.append(.message)
         batch.messages.append(message)
         if isUrgent { batch.isUrgent = true }
@@ -87,7 +87,7 @@ struct RequestOutbox {
     }
 
     /// Makes the back end acknowledge the current batch at once, and returns its number.
-    mutating func requestReceipt() -> UInt64 {
+    package mutating func requestReceipt() -> UInt64 {
         sequence.requestAcknowledgement()
         return sequence.current
     }
@@ -99,16 +99,16 @@ struct RequestOutbox {
         return waitingSlots
     }
 
-    mutating func receive(_ header: BatchSequence.Header) {
+    package mutating func receive(_ header: BatchSequence.Header) {
         sequence.receive(header)
         hasChanges = true
     }
 
     /// Acknowledges the reply batches. Call it after their effect on each connection's ``Backlog`` has been reported.
-    mutating func acknowledge() { sequence.acknowledge() }
+    package mutating func acknowledge() { sequence.acknowledge() }
 
     /// Ends the batch; nil if there is nothing to report.
-    mutating func takeBatch() -> RequestBatch? {
+    package mutating func takeBatch() -> RequestBatch? {
         guard hasChanges || sequence.isUrgent else { return nil }
         let full = batch
         full.isUrgent = isUrgent

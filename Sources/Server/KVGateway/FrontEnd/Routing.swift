@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
-internal import RESP
-internal import Raft
+package import KVStateMachine
+package import RESP
+package import Raft
 
 /// Connects one front end to the groups of a sharded cluster.
-protocol FrontEndLinks: AnyObject {
+package protocol FrontEndLinks: AnyObject {
     /// True if the next iteration must follow without sleeping.
     var hasWork: Bool { get }
     /// When ``receive()`` has to be called, in milliseconds.
@@ -28,7 +28,7 @@ protocol FrontEndLinks: AnyObject {
 ///
 /// The usual handlers run every command. ``prepare(_:_:as:)`` chooses the target before them, and ``take(_:_:)`` gets
 /// the request that they make.
-protocol ConnectionRouting: AnyObject {
+package protocol ConnectionRouting: AnyObject {
     /// The target of the command that is being started.
     var target: RequestTarget { get set }
     /// True if the client is never sent to another node: it knows nothing of slots, or has sent `KV.FORWARD`.
@@ -95,7 +95,7 @@ protocol ConnectionRouting: AnyObject {
 }
 
 /// The second request of a command, which is sent if the first one succeeds.
-protocol FollowUpRequest: AnyObject {
+package protocol FollowUpRequest: AnyObject {
     var byteCount: Int { get }
 
     /// - Parameter number: The reply that the client is still owed.
@@ -103,7 +103,7 @@ protocol FollowUpRequest: AnyObject {
 }
 
 /// Where a request goes in a sharded cluster.
-enum RequestTarget: Equatable {
+package enum RequestTarget: Equatable {
     /// To this node's back end of the directory, as in an unsharded cluster.
     case directory
     /// The same, for a change of users, functions or scripts. Its reply waits until the change has spread.

@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
-internal import RESP
+package import KVStateMachine
+package import RESP
 
 /// Owns the channels, patterns and key prefix that one connection listens to.
-struct Subscriptions {
+package struct Subscriptions {
     /// True from the first subscription until the last has ended. A RESP2 client can then send only a few commands.
-    private(set) var isActive = false
+    package private(set) var isActive = false
     /// True once the back end has confirmed a subscription. Earlier messages belong to subscriptions that have ended.
     private(set) var receivesMessages = false
     /// The same for `KV.WATCH`.
-    private(set) var receivesChanges = false
+    package private(set) var receivesChanges = false
     /// The approximate memory that the subscriptions take here and in the back end.
     private(set) var byteCount = 0
 
@@ -20,10 +20,12 @@ struct Subscriptions {
     /// The bytes that a subscription takes besides its name: two table entries and one list entry.
     static var overhead: Int { 96 }
 
-    func count(of topic: Topic) -> Int { names[topic].count }
+    package func count(of topic: Topic) -> Int { names[topic].count }
 
     /// All names of one kind, sorted.
-    func all(_ topic: Topic) -> [[UInt8]] { names[topic].sorted(by: SubscriberIndex.isBefore) }
+    package func all(_ topic: Topic) -> [[UInt8]] {
+        names[topic].sorted(by: SubscriberIndex.isBefore)
+    }
 
     /// Adds subscriptions.
     /// - Returns: The names that are new, and the confirmations for the client.
@@ -44,7 +46,7 @@ struct Subscriptions {
 
     /// Removes subscriptions.
     /// - Returns: The names that it had, and the confirmations for the client.
-    mutating func remove(
+    package mutating func remove(
         _ unwanted: [[UInt8]], from topic: Topic, _ writer: ReplyWriter
     ) -> (removed: [[UInt8]], reply: [UInt8]) {
         var (removed, reply): ([[UInt8]], [UInt8]) = ([], [])
@@ -60,12 +62,12 @@ struct Subscriptions {
     }
 
     /// The back end has made the last change of channels or patterns.
-    mutating func changeConfirmed() {
+    package mutating func changeConfirmed() {
         receivesMessages = Topic.allCases.contains { count(of: $0) > 0 }
         isActive = receivesMessages || watchedPrefix != nil
     }
 
-    mutating func beginWatching(_ prefix: [UInt8]) {
+    package mutating func beginWatching(_ prefix: [UInt8]) {
         watchedPrefix = prefix
         receivesChanges = false
         isActive = true

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVStateMachine
+package import KVStateMachine
 
 extension ErrorText {
-    static func locked(home: GroupNumber?) -> String {
+    package static func locked(home: GroupNumber?) -> String {
         let holder: String =
             home.map { "a transaction that group \($0) has yet to finish" } ?? "other transactions"
         return

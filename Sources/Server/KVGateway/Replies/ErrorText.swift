@@ -2,13 +2,13 @@
 
 internal import KVStateMachine
 internal import RESP
-internal import Raft
+package import Raft
 
 /// The errors that the gateway detects itself.
 ///
 /// Where Redis 7.0 has the same error, the text is Redis', because clients and test suites compare it literally. Every
 /// other text says what failed, with which value, and what to do.
-enum ErrorText {
+package enum ErrorText {
     static let notAnInt32 =
         "ERR value is out of range, value must between -2147483648 and 2147483647"
     static let unsupportedProtocol = "NOPROTO unsupported protocol version"
@@ -48,8 +48,8 @@ enum ErrorText {
         "ERR AUTH <password> called without any password configured for the default user."
         + " Are you sure your configuration is correct?"
 
-    static let unblocked: String = "UNBLOCKED client unblocked via CLIENT UNBLOCK"
-    static let permissionsChanged =
+    package static let unblocked: String = "UNBLOCKED client unblocked via CLIENT UNBLOCK"
+    package static let permissionsChanged =
         "NOPERM this user's permissions changed while the command was waiting: send it again; not executed"
     static let authenticationRequired = "NOAUTH Authentication required."
     static let wrongPassword = "WRONGPASS invalid username-password pair or user is disabled."
@@ -115,14 +115,16 @@ enum ErrorText {
 
     static func withoutMulti(_ name: String) -> String { "ERR \(name) without MULTI" }
 
-    static var discardedPrefix: [UInt8] { bytes("EXECABORT Transaction discarded because of: ") }
+    package static var discardedPrefix: [UInt8] {
+        bytes("EXECABORT Transaction discarded because of: ")
+    }
 
-    static func transactionDiscarded(because text: [UInt8]) -> [UInt8] {
+    package static func transactionDiscarded(because text: [UInt8]) -> [UInt8] {
         discardedPrefix
             + (text.starts(with: "ERR ".utf8) ? text.dropFirst(4) : text[...])
     }
 
-    static func notInForce(_ command: String, _ version: MachineVersion) -> String {
+    package static func notInForce(_ command: String, _ version: MachineVersion) -> String {
         "ERR '\(command)' requires machine version \(version), which some members"
             + " do not support yet: upgrade the remaining members; not executed"
     }

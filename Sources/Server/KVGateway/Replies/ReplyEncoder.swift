@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
-internal import RESP
+package import KVStateMachine
+package import RESP
 
 /// Owns a long reply that does not point into the store. In slices, it first measures the reply, and then encodes and frees it.
-final class ReplyEncoder {
+package final class ReplyEncoder {
     /// An aggregate that is being visited.
     private struct Level {
         var replies: [KVReply]
@@ -17,14 +17,14 @@ final class ReplyEncoder {
     /// The approximate size of the encoded reply, as far as it has been measured.
     private(set) var byteCount: Int = 0
     /// What is encoded so far. The owner may remove bytes from the start.
-    var bytes: [UInt8] = []
+    package var bytes: [UInt8] = []
     private let writer: ReplyWriter
     /// nil once the encoding has begun.
     private var reply: KVReply?
     private var levels: [Level]
     private var pending: PendingStrings = PendingStrings()
 
-    init(_ reply: KVReply, _ writer: ReplyWriter) {
+    package init(_ reply: KVReply, _ writer: ReplyWriter) {
         (self.reply, self.writer) = (reply, writer)
         levels = [Level(replies: [reply], isSent: true)]
     }
@@ -33,7 +33,7 @@ final class ReplyEncoder {
     func measure(_ steps: inout Int) -> Bool { reply == nil || visit(&steps, valuesPerStep: 32) }
 
     /// - Returns: True if ``bytes`` is complete.
-    func encode(_ steps: inout Int) -> Bool {
+    package func encode(_ steps: inout Int) -> Bool {
         guard measure(&steps) else { return false }
         if reply != nil { beginEncoding() }
         guard !pending.isEmpty else { return visit(&steps, valuesPerStep: 8) }

@@ -43,7 +43,7 @@ package final class ReplySpooler: Sendable {
 }
 
 /// The middle of one long reply, in a file without a name. The back end fills it, and then hands it to a front end.
-final class ReplySpool: @unchecked Sendable {
+package final class ReplySpool: @unchecked Sendable {
     private let spooler: ReplySpooler
     private var file: FileHandle?
     /// One for each chunk.
@@ -59,7 +59,7 @@ final class ReplySpool: @unchecked Sendable {
 
     deinit { if let file { spooler.close(file) } }
 
-    var byteCount: Int { checksums.count * Self.chunkBytes }
+    package var byteCount: Int { checksums.count * Self.chunkBytes }
 
     /// Moves the start of `bytes` to the file if the reply is long enough. At least one byte stays.
     func absorb(_ bytes: inout [UInt8]) {
@@ -101,9 +101,9 @@ final class ReplySpool: @unchecked Sendable {
 }
 
 /// A reply in RESP whose middle is in a file.
-struct SpooledReply {
+package struct SpooledReply {
     let head: [UInt8]
-    let middle: ReplySpool
+    package let middle: ReplySpool
     /// It is never empty.
     let tail: [UInt8]
 
@@ -123,7 +123,7 @@ struct SpooledReply {
     }
 
     /// The same reply in memory, for a receiver that cannot send from a file.
-    var loaded: Reply {
+    package var loaded: Reply {
         var all: [UInt8] = []
         all.reserveCapacity(byteCount)
         while all.count < byteCount {

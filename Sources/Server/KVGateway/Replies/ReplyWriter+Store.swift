@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
-internal import RESP
-internal import Raft
+package import KVStateMachine
+package import RESP
+package import Raft
 
 extension ReplyWriter {
     /// Appends a reply of the store as RESP.
     @inline(__always)
-    func append(_ reply: KVReply, to out: inout [UInt8]) {
+    package func append(_ reply: KVReply, to out: inout [UInt8]) {
         switch reply {
         case .ok: ok(to: &out)
         case .null: null(to: &out)
@@ -160,7 +160,7 @@ extension [InsertedReply] {
 
 extension ProposalError {
     /// True if the command may have taken effect and its client will never know.
-    var isInDoubt: Bool {
+    package var isInDoubt: Bool {
         switch self {
         case .outcomeUnknown, .sessionEnded: true
         case .rejected, .executed, .acknowledged: false
@@ -211,7 +211,7 @@ extension ProposalError {
 
 extension ReadError {
     /// The error text for the client.
-    var replyText: String {
+    package var replyText: String {
         switch self {
         case .unavailable, .deadlineExceeded, .cancelled:
             "CLUSTERDOWN no leader confirmed the read: retry, or send READONLY to allow stale reads; not executed"

@@ -5,13 +5,13 @@
 /// A member is a data node and a Sentinel at the same address. Most clients accept that. StackExchange.Redis requires
 /// `redis_mode:sentinel` from a Sentinel and anything else from a data node. It sends `SENTINEL MASTERS` to both before
 /// `INFO`, but `CLIENT` and `CONFIG` only to data nodes.
-struct ClientView {
+package struct ClientView {
     /// True if the connection came in on the Sentinel port.
-    var isOnSentinelPort = false
+    package var isOnSentinelPort = false
     /// True if it came in on the client port, to which cluster clients are sent.
     var isOnClientPort: Bool = false
     /// True if the cluster is sharded and the client has to route by itself.
-    var isClusterClient = false
+    package var isClusterClient = false
     /// True after `KV.FORWARD`.
     var isForwarded: Bool = false
     private var hasSentSentinel = false

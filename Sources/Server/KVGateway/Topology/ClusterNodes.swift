@@ -1,31 +1,52 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
-internal import Raft
+package import KVStateMachine
+package import Raft
 internal import SwiftRaftNumerics
 
 /// Builds the replies to `CLUSTER SLOTS`, `CLUSTER SHARDS` and `CLUSTER NODES`, with or without sharding.
-struct ClusterNodes {
-    struct Node {
-        var place: MemberPlace
-        var slots: [SlotRange] = []
+package struct ClusterNodes {
+    package struct Node {
+        package var place: MemberPlace
+        package var slots: [SlotRange] = []
         /// nil if the node is a master.
-        var master: MemberID?
+        package var master: MemberID?
         /// The last log index that it is known to have; 0 if that is unknown.
         var offset: UInt64 = 0
+
+        package init(
+            place: MemberPlace, slots: [SlotRange] = [], master: MemberID? = nil, offset: UInt64 = 0
+        ) {
+            self.place = place
+            self.slots = slots
+            self.master = master
+            self.offset = offset
+        }
     }
 
-    let nodes: [Node]
-    let local: MemberID?
-    let cluster: ClusterID?
+    package let nodes: [Node]
+    package let local: MemberID?
+    package let cluster: ClusterID?
     /// The configuration epoch of every node.
-    let epoch: String
-    let isSharded: Bool
+    package let epoch: String
+    package let isSharded: Bool
     /// The node ids of nodes that belong to another cluster. Only looked up.
-    var foreignNames: [MemberID: String] = [:]
+    package var foreignNames: [MemberID: String] = [:]
+
+    package init(
+        nodes: [Node], local: MemberID?, cluster: ClusterID?, epoch: String, isSharded: Bool,
+        foreignNames: [MemberID: String] = [:]
+    ) {
+        self.nodes = nodes
+        self.local = local
+        self.cluster = cluster
+        self.epoch = epoch
+        self.isSharded = isSharded
+        self.foreignNames = foreignNames
+    }
 
     /// `CLUSTER SLOTS`. It has no field for health, so it omits failed replicas, as Redis does.
-    var slots: KVReply {
+    package var slots: KVReply {
         let ranges: [(slots: SlotRange, master: Node)] = nodes.flatMap { node in
             node.slots.map { ($0, node) }
         }
@@ -37,16 +58,16 @@ struct ClusterNodes {
     }
 
     /// `CLUSTER SHARDS`. An unsharded cluster has its one shard even if no address is known.
-    var shards: KVReply {
+    package var shards: KVReply {
         if nodes.isEmpty, !isSharded { return .array([shard([KeySlot.all], [])]) }
         return .array(
             nodes.filter { $0.master == nil }.map { shard($0.slots, [$0] + replicas(of: $0)) })
     }
 
     /// `CLUSTER NODES`
-    var lines: String { nodes.map { line(of: $0) + "\n" }.joined() }
+    package var lines: String { nodes.map { line(of: $0) + "\n" }.joined() }
 
-    func line(of node: Node) -> String {
+    package func line(of node: Node) -> String {
         var flags: [String] = node.place.id == local ? ["myself"] : []
         flags.append(node.master == nil ? "master" : "slave")
         if node.place.isDown { flags.append("fail") }
@@ -58,9 +79,11 @@ struct ClusterNodes {
         return (words + node.slots.map(\.text)).joined(separator: " ")
     }
 
-    func replicas(of master: Node) -> [Node] { nodes.filter { $0.master == master.place.id } }
+    package func replicas(of master: Node) -> [Node] {
+        nodes.filter { $0.master == master.place.id }
+    }
 
-    func name(_ node: MemberID) -> String {
+    package func name(_ node: MemberID) -> String {
         foreignNames[node] ?? Topology.name(of: node, in: cluster)
     }
 

@@ -22,7 +22,7 @@ public struct MemberPlace: Sendable, Equatable {
         self.port = port
     }
 
-    var clientAddress: HostAndPort { HostAndPort(host: host, port: port) }
+    package var clientAddress: HostAndPort { HostAndPort(host: host, port: port) }
 
     /// The place for Sentinel clients in a sharded cluster, where the client port would redirect them.
     var atSentinelPort: MemberPlace? {
@@ -55,10 +55,10 @@ package struct HostAndPort: Sendable, Equatable {
     }
 
     /// `host:port`
-    var name: String { "\(host):\(port)" }
+    package var name: String { "\(host):\(port)" }
 
     /// `host:port`, with brackets around an IPv6 host.
-    var text: String { host.contains(":") ? "[\(host)]:\(port)" : name }
+    package var text: String { host.contains(":") ? "[\(host)]:\(port)" : name }
 
     /// `host port`, as in Sentinel's events.
     var words: String { "\(host) \(port)" }

@@ -7,13 +7,19 @@ internal import Raft
 ///
 /// On the client port every member is a master, because every member accepts writes and some clients refuse to write
 /// to a replica. On the Sentinel port only the leader is. Offsets are log indexes.
-enum ReplicationRole {
+package enum ReplicationRole {
     /// A follower as the leader lists it: its address and replication offset.
-    struct Replica {
-        let address: HostAndPort
-        let offset: UInt64
+    package struct Replica {
+        package let address: HostAndPort
+        package let offset: UInt64
         /// The time since the leader last heard from it.
         var lagSeconds: UInt64 = 0
+
+        package init(address: HostAndPort, offset: UInt64, lagSeconds: UInt64 = 0) {
+            self.address = address
+            self.offset = offset
+            self.lagSeconds = lagSeconds
+        }
     }
 
     /// Only the leader lists replicas, and only those that it can reach.

@@ -5,9 +5,9 @@ internal import Raft
 /// Turns changes of the leader and of the members' health into the Pub/Sub events of Redis Sentinel.
 ///
 /// The events are not replicated. Like a Sentinel, each member reports its own view to its own subscribers.
-struct SentinelEvents {
+package struct SentinelEvents {
     /// One Sentinel event: a Pub/Sub channel and the message to publish on it.
-    struct Event: Equatable {
+    package struct Event: Equatable {
         let channel: String
         let message: String
     }

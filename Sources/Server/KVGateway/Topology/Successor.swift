@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVShipping
+package import KVShipping
 internal import KVStateMachine
 internal import SwiftRaftNumerics
 
 /// The cluster that has taken over from this one, as Sentinel and Cluster clients see it: its nodes are the masters, and the
 /// local ones are their replicas. It is immutable.
-final class Successor: Sendable {
+package final class Successor: Sendable {
     /// nil if it has the same addresses as this cluster, or unknown ones. So are ``sentinel`` and ``nodes``.
-    let layout: ClientLayout?
+    package let layout: ClientLayout?
     let sentinel: Topology?
     let nodes: ClusterNodes?
     /// True if the local data no longer follows any primary. The local nodes then count as down.
     let isFrozen: Bool
 
-    init(layout: ClientLayout?, sentinel: Topology?, nodes: ClusterNodes?, isFrozen: Bool) {
+    package init(layout: ClientLayout?, sentinel: Topology?, nodes: ClusterNodes?, isFrozen: Bool) {
         (self.layout, self.sentinel, self.nodes, self.isFrozen) = (
             layout, sentinel, nodes, isFrozen
         )

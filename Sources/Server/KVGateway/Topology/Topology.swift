@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import RESP
-internal import Raft
+package import Raft
 internal import SwiftRaftNumerics
 
 /// A Sentinel or Cluster request whose reply depends on who leads.
-enum LeaderQuestion {
+package enum LeaderQuestion {
     case masters, master, masterAddress, replicas, sentinels
     case slots, shards, nodes
 }
@@ -14,12 +14,12 @@ enum LeaderQuestion {
 ///
 /// The master is always named by its client address. Sentinel replies name a replica by its Sentinel port, where it
 /// reports that role. Lists of Sentinels and of Cluster nodes name the kind of port that the request came in on.
-struct Topology {
+package struct Topology {
     /// The name by which Sentinel clients ask for the cluster.
     static let masterName = "kvd"
 
     /// The members whose addresses are known. The leader comes first or, without one, the local member.
-    let members: [MemberPlace]
+    package let members: [MemberPlace]
     /// nil if there is no leader, or its address is not known.
     let leader: MemberPlace?
     private let local: MemberID?
@@ -30,7 +30,8 @@ struct Topology {
     private let downAfter: Interval
 
     /// - Parameter downAfter: After how long without a response the leader counts a connected follower as down.
-    init(known: [MemberPlace], leader: MemberID?, status: NodeStatus?, downAfter: Interval) {
+    package init(known: [MemberPlace], leader: MemberID?, status: NodeStatus?, downAfter: Interval)
+    {
         let stalled = status?.followers.filter { $0.silence > downAfter }.map(\.member) ?? []
         var known = known
         for index in known.indices where stalled.contains(known[index].id) {
@@ -57,7 +58,7 @@ struct Topology {
     var quorum: Int { members.count / 2 + 1 }
 
     /// A member's node id: 40 hexadecimal digits, as in Redis.
-    func name(of member: MemberID) -> String { Self.name(of: member, in: cluster) }
+    package func name(of member: MemberID) -> String { Self.name(of: member, in: cluster) }
 
     static func name(of member: MemberID, in cluster: ClusterID?) -> String {
         let number = String(member.rawValue, radix: 16)

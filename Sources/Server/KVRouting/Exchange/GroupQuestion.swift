@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVShipping
-internal import KVStateMachine
-internal import Raft
+package import KVGateway
+package import KVShipping
+package import KVStateMachine
+package import Raft
 
 /// What kvd itself asks one replica of a group. The names are part of node protocol 2.
-enum GroupQuestion: Codable, Equatable, Sendable {
-    enum Sizes: Codable, Equatable, Sendable { case none, total, slots }
+package enum GroupQuestion: Codable, Equatable, Sendable {
+    package enum Sizes: Codable, Equatable, Sendable { case none, total, slots }
 
     /// The answer is a ``ReplicaState``.
     case state
@@ -62,25 +63,42 @@ enum GroupQuestion: Codable, Equatable, Sendable {
 }
 
 /// What a replica knows about itself, also without a majority. The names are part of node protocol 2.
-struct ReplicaState: Codable, Sendable {
-    let hasLeader: Bool
-    let isServing: Bool
-    let isTakingSnapshot: Bool
+package struct ReplicaState: Codable, Sendable {
+    package let hasLeader: Bool
+    package let isServing: Bool
+    package let isTakingSnapshot: Bool
     /// Empty while the member has no state.
-    let voters: [MemberID]
+    package let voters: [MemberID]
     /// The end of its log.
-    let lastTerm: UInt64
-    let lastIndex: UInt64
-    let keyCount: Int
-    let slots: GroupSlots?
+    package let lastTerm: UInt64
+    package let lastIndex: UInt64
+    package let keyCount: Int
+    package let slots: GroupSlots?
     /// True until the replica has caught up and built its indexes. Release 0.3.0 does not send it.
-    var awaitsIndexes: Bool?
+    package var awaitsIndexes: Bool?
     /// Release 0.3.0 does not send it.
-    var standing: ReplicaStanding?
+    package var standing: ReplicaStanding?
+
+    package init(
+        hasLeader: Bool, isServing: Bool, isTakingSnapshot: Bool, voters: [MemberID],
+        lastTerm: UInt64, lastIndex: UInt64, keyCount: Int, slots: GroupSlots?,
+        awaitsIndexes: Bool? = nil, standing: ReplicaStanding? = nil
+    ) {
+        self.hasLeader = hasLeader
+        self.isServing = isServing
+        self.isTakingSnapshot = isTakingSnapshot
+        self.voters = voters
+        self.lastTerm = lastTerm
+        self.lastIndex = lastIndex
+        self.keyCount = keyCount
+        self.slots = slots
+        self.awaitsIndexes = awaitsIndexes
+        self.standing = standing
+    }
 }
 
 /// The steps of an eviction. The names are part of the protocol between nodes.
-enum EvictionQuestion: Codable, Equatable, Sendable {
+package enum EvictionQuestion: Codable, Equatable, Sendable {
     /// For the local directory: evicts once for a group's write. There is an answer only if that has made progress.
     case room(GroupNumber, MemoryKind, bytes: Int)
     /// The answer is a ``VictimOffer``.
@@ -90,19 +108,25 @@ enum EvictionQuestion: Codable, Equatable, Sendable {
 }
 
 /// What decides whether a group can rely on a replica. The names are part of the node protocol.
-struct ReplicaStanding: Codable, Sendable {
+package struct ReplicaStanding: Codable, Sendable {
     /// The replica's id in its group.
-    var member: MemberID
-    var commitIndex: UInt64 = 0
-    var appliedIndex: UInt64 = 0
+    package var member: MemberID
+    package var commitIndex: UInt64 = 0
+    package var appliedIndex: UInt64 = 0
     /// The voters once a change in progress is complete.
-    var nextVoters: [MemberID]?
+    package var nextVoters: [MemberID]?
     /// True if a learner becomes a voter when it has caught up.
-    var expectsVoter: Bool = false
-    var lacksIndexes: Bool = false
-    var isDiskFull: Bool = false
+    package var expectsVoter: Bool = false
+    package var lacksIndexes: Bool = false
+    package var isDiskFull: Bool = false
     /// Why the replica is of no use, as the rest of a sentence about its node.
-    var problem: String?
+    package var problem: String?
     /// Between nodes.
-    var missingLinks: [HealthSummary.Link] = []
+    package var missingLinks: [HealthSummary.Link] = []
+
+    package init(member: MemberID, commitIndex: UInt64 = 0, appliedIndex: UInt64 = 0) {
+        self.member = member
+        self.commitIndex = commitIndex
+        self.appliedIndex = appliedIndex
+    }
 }

@@ -3,7 +3,7 @@
 internal import Synchronization
 
 /// A queue into one thread, which any thread may fill. The senders bound its length.
-final class Inbox<Message: Sendable>: Sendable {
+package final class Inbox<Message: Sendable>: Sendable {
     private let state: Mutex<(messages: [Message], isAwake: Bool)> = Mutex(([], false))
     /// Spares an idle receiver the lock.
     private let hasMessages: Atomic<Bool> = Atomic(false)
@@ -13,9 +13,9 @@ final class Inbox<Message: Sendable>: Sendable {
     private static var wakeThreshold: Int { 64 }
 
     /// - Parameter wake: Makes the receiver call ``take()`` soon.
-    init(wake: @escaping @Sendable () -> Void) { self.wake = wake }
+    package init(wake: @escaping @Sendable () -> Void) { self.wake = wake }
 
-    func add(_ message: Message, isUrgent: Bool = true) {
+    package func add(_ message: Message, isUrgent: Bool = true) {
         let wakes: Bool = state.withLock { state in
             state.messages.append(message)
             hasMessages.store(true, ordering: .releasing)
@@ -31,7 +31,7 @@ final class Inbox<Message: Sendable>: Sendable {
     @inline(__always)
     var isEmpty: Bool { !hasMessages.load(ordering: .acquiring) }
 
-    func take() -> [Message] {
+    package func take() -> [Message] {
         guard !isEmpty else { return [] }
         return state.withLock { state in
             defer { state = ([], false) }

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import KVGateway
 internal import KVStateMachine
-internal import Raft
+package import Raft
 
 // The encoding of messages between nodes. Each enum is a byte for its case, followed by its values. Node protocol 2 only
 // adds cases, and a node sends them only once the directory has `StoreFeature.selfHealing.version`.
@@ -30,7 +31,7 @@ extension NodeMessage {
     /// Precedes a reading of the sender's ``OrderClock``, and then the message.
     static var clockTag: UInt8 { 9 }
 
-    init(_ bytes: [UInt8], clock: OrderClock? = nil) throws(DecodingFailure) {
+    package init(_ bytes: [UInt8], clock: OrderClock? = nil) throws(DecodingFailure) {
         var reader: ByteReader = ByteReader(bytes)
         if bytes.first == Self.clockTag {
             _ = try reader.skip(1)
@@ -104,11 +105,11 @@ extension ByteReader {
 }
 
 extension LinkID: WireCodable {
-    init(from reader: inout ByteReader) throws(DecodingFailure) {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
         self.init(node: try reader.node(), frontEnd: try reader.read(), number: try reader.read())
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.write(node.rawValue)
         writer.write(frontEnd)
         writer.write(number)
@@ -116,11 +117,11 @@ extension LinkID: WireCodable {
 }
 
 extension GroupCallID: WireCodable {
-    init(from reader: inout ByteReader) throws(DecodingFailure) {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
         self.init(node: try reader.node(), caller: try reader.read(), number: try reader.read())
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.write(node.rawValue)
         writer.write(caller)
         writer.write(number)
@@ -128,7 +129,7 @@ extension GroupCallID: WireCodable {
 }
 
 extension KeyEvent: WireCodable {
-    init(from reader: inout ByteReader) throws(DecodingFailure) {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
         let (name, type): (String, KeyEvents) = (
             try reader.next(), KeyEvents(rawValue: try reader.read())
         )
@@ -136,7 +137,7 @@ extension KeyEvent: WireCodable {
         self.init(name: name, type: type, key: key.name, database: key.database)
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         name.write(to: &writer)
         writer.write(type.rawValue)
         DatabaseKey(key, in: database).write(to: &writer)

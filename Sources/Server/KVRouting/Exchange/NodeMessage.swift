@@ -1,33 +1,34 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import KVGateway
 package import KVStateMachine
 package import Raft
 
 /// Identifies a link: an exchange of batches between one front end and one group's back end, on the same node or not.
-struct LinkID: Hashable, Sendable {
+package struct LinkID: Hashable, Sendable {
     /// The node of the front end.
-    let node: MemberID
+    package let node: MemberID
     let frontEnd: UInt16
     /// Starts at a random number in each process.
     let number: UInt64
 }
 
 /// Identifies a command that kvd itself sends to a group.
-struct GroupCallID: Hashable, Sendable {
-    let node: MemberID
+package struct GroupCallID: Hashable, Sendable {
+    package let node: MemberID
     /// The group whose thread gets the result.
     let caller: GroupNumber
     let number: UInt64
 
     /// For a command whose result nobody waits for. No group has this number.
-    static func unanswered(from node: MemberID) -> GroupCallID {
+    package static func unanswered(from node: MemberID) -> GroupCallID {
         GroupCallID(node: node, caller: .max, number: 0)
     }
 }
 
 /// A message between the parts of a sharded cluster. Messages from one thread to another arrive in order, unless the
 /// receiver is told that the sender's node was lost. The sender does not touch a batch again.
-enum NodeMessage: @unchecked Sendable {
+package enum NodeMessage: @unchecked Sendable {
     /// The first batch opens the link.
     case requests(LinkID, GroupNumber, RequestBatch)
     case close(LinkID, GroupNumber)
@@ -47,7 +48,7 @@ enum NodeMessage: @unchecked Sendable {
 }
 
 /// What a front end of a sharded cluster receives besides the batches of the directory's back end.
-enum FrontEndMessage: @unchecked Sendable {
+package enum FrontEndMessage: @unchecked Sendable {
     case replies(LinkID, ReplyBatch)
     case broken(LinkID, wasRefused: Bool)
     /// Messages to and from a node may have been lost.
@@ -55,7 +56,7 @@ enum FrontEndMessage: @unchecked Sendable {
 }
 
 /// What a ``GroupService`` receives.
-enum GroupMessage: @unchecked Sendable {
+package enum GroupMessage: @unchecked Sendable {
     case requests(LinkID, RequestBatch)
     case close(LinkID)
     case call(GroupCallID, KVCommand?)
@@ -70,7 +71,7 @@ enum GroupMessage: @unchecked Sendable {
 }
 
 /// What the ``NodeAgent`` receives.
-enum AgentMessage: Sendable {
+package enum AgentMessage: Sendable {
     /// An encoded ``NodeMessage`` for another node.
     case transmit([UInt8], to: MemberID)
     /// A local replica has started to serve, or knows another leader.

@@ -11,13 +11,15 @@ internal import Raft
 /// A packet is a version (1) and a kind in 1 byte each; the sender's token, the receiver's token, a sequence number and
 /// an acknowledgement in 8 bytes each; and a fragment. The fragments form a stream of messages, each after its length
 /// in 4 bytes.
-struct PeerChannel {
+package struct PeerChannel {
     /// What the channel has for its owner.
-    struct Output {
-        var packets: [[UInt8]] = []
+    package struct Output {
+        package var packets: [[UInt8]] = []
         /// True if messages in either direction may have been lost. It comes before `messages`.
-        var wasReset: Bool = false
-        var messages: [[UInt8]] = []
+        package var wasReset: Bool = false
+        package var messages: [[UInt8]] = []
+
+        package init() {}
     }
 
     private enum Kind: UInt8 {
@@ -50,15 +52,15 @@ struct PeerChannel {
     private static var keepAliveInterval: UInt64 { 500 }
     private static var timeout: UInt64 { 2500 }
 
-    init(seed: UInt64) {
+    package init(seed: UInt64) {
         random = SplitMix64(seed: seed)
         token = random.next() | 1
     }
 
     /// When ``flush(at:into:)`` is next due, in milliseconds.
-    var deadline: UInt64 { min(resendAt, signalAt, expiresAt) }
+    package var deadline: UInt64 { min(resendAt, signalAt, expiresAt) }
 
-    mutating func send(_ message: [UInt8]) {
+    package mutating func send(_ message: [UInt8]) {
         var length: ByteWriter = ByteWriter()
         length.write(UInt32(message.count))
         unsent += length.bytes
@@ -66,12 +68,12 @@ struct PeerChannel {
     }
 
     /// Gives up the session, with everything that is queued.
-    mutating func reset(into output: inout Output) {
+    package mutating func reset(into output: inout Output) {
         output.wasReset = output.wasReset || peerToken != 0 || !fragments.isEmpty || !unsent.isEmpty
         self = PeerChannel(seed: random.next())
     }
 
-    mutating func receive(_ packet: [UInt8], at now: UInt64, into output: inout Output) {
+    package mutating func receive(_ packet: [UInt8], at now: UInt64, into output: inout Output) {
         var reader: ByteReader = ByteReader(packet)
         guard (try? reader.read(UInt8.self)) == Self.version,
             let kind = (try? reader.read(UInt8.self)).flatMap(Kind.init),
@@ -105,7 +107,7 @@ struct PeerChannel {
         takeMessages(into: &output)
     }
 
-    mutating func flush(at now: UInt64, into output: inout Output) {
+    package mutating func flush(at now: UInt64, into output: inout Output) {
         if now >= expiresAt { reset(into: &output) }
         if !unsent.isEmpty {
             if fragments.isEmpty { expiresAt = now + Self.timeout }

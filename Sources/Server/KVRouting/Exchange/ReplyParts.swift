@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import KVGateway
 internal import KVStateMachine
-internal import Raft
+package import Raft
 
 /// Owns the parts of large replies that one connection has received from other nodes.
 struct ReplyAssembly {
@@ -47,7 +48,7 @@ struct ReplyAssembly {
 }
 
 extension ReplyPart: WireCodable {
-    init(from reader: inout ByteReader) throws(DecodingFailure) {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
         self.init(
             number: try reader.read(), string: try reader.read(), totalBytes: try reader.read(),
             bytes: try reader.readCounted())
@@ -56,7 +57,7 @@ extension ReplyPart: WireCodable {
         }
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.write(number)
         writer.write(string)
         writer.write(totalBytes)

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import KVGateway
 internal import KVStateMachine
-internal import Raft
+package import Raft
 
 /// Owns a ``LargeRequest`` while it is sent on a link to another node.
 ///
@@ -65,7 +66,7 @@ struct RequestUpload {
 }
 
 extension RequestPart: WireCodable {
-    init(from reader: inout ByteReader) throws(DecodingFailure) {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
         self.init(
             offset: try reader.size(), totalBytes: try reader.size(),
             bytes: try reader.readCounted())
@@ -74,7 +75,7 @@ extension RequestPart: WireCodable {
         else { throw reader.invalid("part of a request") }
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.write(UInt32(offset))
         writer.write(UInt32(totalBytes))
         writer.write(counted: bytes)

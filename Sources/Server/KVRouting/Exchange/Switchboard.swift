@@ -1,27 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
-internal import Raft
-internal import Synchronization
+package import KVGateway
+package import KVStateMachine
+package import Raft
+package import Synchronization
 
 /// Delivers messages between the threads of one node, and holds the little that they share. It is thread-safe.
-final class Switchboard: Sendable {
-    let node: MemberID
+package final class Switchboard: Sendable {
+    package let node: MemberID
     let frontEnds: [Inbox<FrontEndMessage>]
-    let agent: Inbox<AgentMessage>
+    package let agent: Inbox<AgentMessage>
     /// True while clients of this node listen to keyspace notifications.
-    let wantsKeyEvents: Atomic<Bool> = Atomic(false)
+    package let wantsKeyEvents: Atomic<Bool> = Atomic(false)
     /// True while some of them want those of all groups.
-    let wantsAllKeyEvents: Atomic<Bool> = Atomic(false)
+    package let wantsAllKeyEvents: Atomic<Bool> = Atomic(false)
     /// The directory's machine version, which every node supports.
-    let machineVersion: Mutex<MachineVersion> = Mutex(.first)
-    let memory: NodeMemory
-    let clock: OrderClock = OrderClock()
-    let directoryClock: DirectoryClock = DirectoryClock()
+    package let machineVersion: Mutex<MachineVersion> = Mutex(.first)
+    package let memory: NodeMemory
+    package let clock: OrderClock = OrderClock()
+    package let directoryClock: DirectoryClock = DirectoryClock()
     /// The clusters for which the directory holds its log.
-    let logHolders: Mutex<[String]> = Mutex([])
+    package let logHolders: Mutex<[String]> = Mutex([])
     /// The directory's ``Lineage/forgotten``.
-    let forgottenClusters: Mutex<[String]> = Mutex([])
+    package let forgottenClusters: Mutex<[String]> = Mutex([])
     /// The latest ``LedSlots/lastReturn`` for which a flush has been refused.
     let reportedReturn: Atomic<UInt32> = Atomic(0)
     /// The earliest ``LedSlots/generation`` from which a cluster client has begun a scan.
@@ -29,17 +30,17 @@ final class Switchboard: Sendable {
     /// It is signed, because `Atomic.min` of Swift 6.3 compares unsigned numbers as signed ones.
     let firstScan: Atomic<Int> = Atomic(.max)
     /// The directory's log index up to which ``definitions`` are current.
-    let directoryIndex: Atomic<UInt64> = Atomic(0)
-    let definitions: Mutex<Definitions?> = Mutex(nil)
+    package let directoryIndex: Atomic<UInt64> = Atomic(0)
+    package let definitions: Mutex<Definitions?> = Mutex(nil)
     /// The directory's subscriber counts.
-    let subscribers: Mutex<SubscriberTable> = Mutex(SubscriberTable())
+    package let subscribers: Mutex<SubscriberTable> = Mutex(SubscriberTable())
     private let groups: Mutex<[GroupNumber: Inbox<GroupMessage>]> = Mutex([:])
     /// Sorted by group, so that readers share the array instead of copying each report.
     private let latestReports: Mutex<[GroupReport]> = Mutex([])
     /// What the replicas that have stopped had counted. It is locked after ``latestReports``.
     private let stopped: Mutex<ReplicaCounters> = Mutex(ReplicaCounters())
 
-    init(node: MemberID, frontEnds: [Inbox<FrontEndMessage>], agent: Inbox<AgentMessage>) {
+    package init(node: MemberID, frontEnds: [Inbox<FrontEndMessage>], agent: Inbox<AgentMessage>) {
         self.node = node
         self.frontEnds = frontEnds
         self.agent = agent
@@ -48,7 +49,7 @@ final class Switchboard: Sendable {
 
     // MARK: Local replicas
 
-    func register(_ inbox: Inbox<GroupMessage>, for group: GroupNumber) {
+    package func register(_ inbox: Inbox<GroupMessage>, for group: GroupNumber) {
         groups.withLock { $0[group] = inbox }
         latestReports.withLock { reports in
             reports.removeAll { $0.group == group }
@@ -58,7 +59,7 @@ final class Switchboard: Sendable {
     }
 
     /// Nothing is added to the group's inbox after this returns.
-    func unregister(_ group: GroupNumber) {
+    package func unregister(_ group: GroupNumber) {
         groups.withLock { $0[group] = nil }
         latestReports.withLock { reports in
             guard let position = reports.firstIndex(where: { $0.group == group }) else { return }
@@ -68,13 +69,13 @@ final class Switchboard: Sendable {
     }
 
     /// The highest version of the users in ``reports``.
-    var newestUsersVersion: UInt64 {
+    package var newestUsersVersion: UInt64 {
         latestReports.withLock { reports in
             reports.indices.reduce(0) { max($0, reports[$1].users.version) }
         }
     }
 
-    func publish(_ report: GroupReport) {
+    package func publish(_ report: GroupReport) {
         latestReports.withLock { reports in
             let position: Int = reports.partitionPoint { $0.group < report.group }
             guard position < reports.count, reports[position].group == report.group else { return }
@@ -83,10 +84,10 @@ final class Switchboard: Sendable {
     }
 
     /// Sorted by group.
-    var reports: [GroupReport] { latestReports.withLock { $0 } }
+    package var reports: [GroupReport] { latestReports.withLock { $0 } }
 
     /// What the replicas of data groups have counted in this process. The sums do not fall when a replica stops.
-    var counters: ReplicaCounters {
+    package var counters: ReplicaCounters {
         latestReports.withLock { reports in
             var sum: ReplicaCounters = stopped.withLock { $0 }
             for report in reports where report.group != .directory { sum.add(report) }
@@ -95,7 +96,7 @@ final class Switchboard: Sendable {
     }
 
     /// Makes the keyspace hits and misses of ``counters`` start at zero again.
-    func resetLookups() {
+    package func resetLookups() {
         let current: ReplicaCounters = counters
         stopped.withLock {
             $0.keyspaceHits &-= current.keyspaceHits
@@ -105,11 +106,12 @@ final class Switchboard: Sendable {
 
     /// - Returns: False if the group has no replica on this node.
     @discardableResult
-    func tell(_ group: GroupNumber, _ message: GroupMessage, isUrgent: Bool = true) -> Bool {
+    package func tell(_ group: GroupNumber, _ message: GroupMessage, isUrgent: Bool = true) -> Bool
+    {
         groups.withLock { $0[group]?.add(message, isUrgent: isUrgent) != nil }
     }
 
-    func tellAllGroups(_ message: GroupMessage, isUrgent: Bool = true) {
+    package func tellAllGroups(_ message: GroupMessage, isUrgent: Bool = true) {
         groups.withLock { groups in
             for group in groups.keys.sorted() {
                 groups[group]?.add(message, isUrgent: isUrgent)
@@ -119,7 +121,7 @@ final class Switchboard: Sendable {
 
     // MARK: Messages
 
-    func send(_ message: NodeMessage, to node: MemberID) {
+    package func send(_ message: NodeMessage, to node: MemberID) {
         guard node != self.node else { return deliver(message) }
         var writer: ByteWriter = ByteWriter()
         if clock.time > 0 { writer.write(tag: NodeMessage.clockTag, clock.time) }
@@ -128,7 +130,7 @@ final class Switchboard: Sendable {
     }
 
     /// Hands a message to its receiver on this node. A request for a group that is not here is refused.
-    func deliver(_ message: NodeMessage) {
+    package func deliver(_ message: NodeMessage) {
         switch message {
         case .requests(let link, let group, let batch):
             let isFirst: Bool = batch.header.number == 1
@@ -150,7 +152,7 @@ final class Switchboard: Sendable {
         }
     }
 
-    func announceLoss(of node: MemberID) {
+    package func announceLoss(of node: MemberID) {
         for inbox in frontEnds { inbox.add(.nodeLost(node)) }
         tellAllGroups(.nodeLost(node))
     }

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import KVGateway
 internal import KVStateMachine
-internal import Raft
+package import Raft
 
 extension TrackingNotice: WireCodable {
-    init(from reader: inout ByteReader) throws(DecodingFailure) {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
         switch try reader.read(UInt8.self) {
         case 0: self = .stopped
         case 1:
@@ -24,7 +25,7 @@ extension TrackingNotice: WireCodable {
         }
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         switch self {
         case .stopped: writer.write(UInt8(0))
         case .started(let settings):

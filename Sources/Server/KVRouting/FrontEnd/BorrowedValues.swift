@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import KVGateway
+
 /// Owns the list of the values that local replicas have lent to one connection.
 struct BorrowedValues {
     /// By the id that the connection knows. Only looked up.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import KVGateway
 internal import KVStateMachine
 internal import RESP
 internal import Raft
@@ -8,11 +9,11 @@ internal import Raft
 ///
 /// In Redis, a node is either a master or a replica. So a node that leads groups is the master of their slots, and any
 /// other node is listed as the replica of a master.
-struct ClusterTopology {
+package struct ClusterTopology {
     private let table: RoutingTable
-    let list: ClusterNodes
+    package let list: ClusterNodes
 
-    init(_ table: RoutingTable) {
+    package init(_ table: RoutingTable) {
         self.table = table
         var nodes: [ClusterNodes.Node] = table.places.map { ClusterNodes.Node(place: $0) }
         var masters: [GroupNumber: MemberID] = [:]

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import KVGateway
 internal import KVStateMachine
 
 /// Owns the links on which one connection tracks keys, and flushes the client's cache when one no longer covers them.

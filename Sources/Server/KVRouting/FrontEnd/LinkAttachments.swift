@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import KVGateway
 import KVStateMachine
 
 /// Owns the list of the links whose back ends know one connection, and what each was last told.

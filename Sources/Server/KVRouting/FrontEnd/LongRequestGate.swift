@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import KVGateway
+
 /// Limits the long commands that a front end has sent to all groups together, because each is copied many times on its way.
 struct LongRequestGate {
     private struct Entry {

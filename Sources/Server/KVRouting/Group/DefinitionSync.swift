@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import KVGateway
 internal import KVStateMachine
 internal import Raft
 internal import Synchronization
 
 /// Proposes the directory's users, functions and scripts in a data group, ahead of a command that needs them.
-final class DefinitionSync {
+package final class DefinitionSync {
     /// When to resume the waiting clients, in milliseconds.
-    private(set) var nextCheck: UInt64 = .max
+    package private(set) var nextCheck: UInt64 = .max
     private let member: MemberState
     private let writes: WriteBatcher
     private let switchboard: Switchboard
@@ -77,7 +78,7 @@ final class DefinitionSync {
         return nil
     }
 
-    func resume() {
+    package func resume() {
         guard member.now >= nextCheck else { return }
         nextCheck = .max
         waiting.scheduleAll()

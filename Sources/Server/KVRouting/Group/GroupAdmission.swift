@@ -1,28 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
+package import KVGateway
+package import KVStateMachine
 internal import Raft
 
 /// Passes each routed request through a replica's checks of sessions, locks and definitions.
-final class GroupAdmission: ShardAdmission {
-    let sessions: SessionGate
-    let locks: LockQueue
+package final class GroupAdmission: ShardAdmission {
+    package let sessions: SessionGate
+    package let locks: LockQueue
     /// nil in the directory.
-    let definitions: DefinitionSync?
+    package let definitions: DefinitionSync?
 
-    init(_ group: GroupNumber, _ backEnd: BackEnd, _ calls: GroupCalls, _ switchboard: Switchboard)
-    {
+    package init(
+        _ group: GroupNumber, _ backEnd: BackEnd, _ calls: GroupCalls, _ switchboard: Switchboard
+    ) {
         sessions = SessionGate(backEnd.member, backEnd.writes, calls)
         locks = LockQueue(backEnd.member)
         definitions =
             group == .directory ? nil : DefinitionSync(backEnd.member, backEnd.writes, switchboard)
     }
 
-    var isDataGroup: Bool { definitions != nil }
-    var isQuiet: Bool { locks.isQuiet }
-    var nextCheck: UInt64 { locks.nextCheck }
+    package var isDataGroup: Bool { definitions != nil }
+    package var isQuiet: Bool { locks.isQuiet }
+    package var nextCheck: UInt64 { locks.nextCheck }
 
-    func admit(
+    package func admit(
         _ request: Request, _ details: RequestDetails?, _ bytes: UnsafeRawBufferPointer,
         _ ticket: Ticket
     ) -> Step? {
@@ -34,15 +36,17 @@ final class GroupAdmission: ShardAdmission {
         return unsafe locks.admit(request, details, bytes, ticket)
     }
 
-    func prepareScripts(of command: CommandID, _ bytes: UnsafeRawBufferPointer, for ticket: Ticket)
+    package func prepareScripts(
+        of command: CommandID, _ bytes: UnsafeRawBufferPointer, for ticket: Ticket
+    )
         -> Step?
     {
         unsafe definitions?.prepare(command, bytes, for: ticket)
     }
 
-    func admit(_ blocked: BlockedCommand) -> Step? { locks.admit(blocked) }
-    func beginChain(of client: Client) { locks.beginChain(of: client) }
-    func release(_ client: Client) { locks.release(client) }
-    func withdraw(_ client: Client) { locks.withdraw(client) }
-    func resume() { locks.resume() }
+    package func admit(_ blocked: BlockedCommand) -> Step? { locks.admit(blocked) }
+    package func beginChain(of client: Client) { locks.beginChain(of: client) }
+    package func release(_ client: Client) { locks.release(client) }
+    package func withdraw(_ client: Client) { locks.withdraw(client) }
+    package func resume() { locks.resume() }
 }

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
-internal import Raft
+package import KVGateway
+package import KVStateMachine
+package import Raft
 
 /// Owns the commands that one replica's thread has sent to groups, until they are answered or time out.
-final class GroupCalls: MemberCalls {
+package final class GroupCalls: MemberCalls {
     /// The latest table; nil until the cluster is sharded.
-    var table: RoutingTable?
+    package var table: RoutingTable?
     private let caller: GroupNumber
     private let member: MemberState
     private let switchboard: Switchboard
@@ -23,10 +24,11 @@ final class GroupCalls: MemberCalls {
     }
 
     /// Longer than a member waits for the outcome of a command.
-    static var timeout: UInt64 { 3500 }
+    package static var timeout: UInt64 { 3500 }
 
-    init(from caller: GroupNumber, _ member: MemberState, _ switchboard: Switchboard, seed: UInt64)
-    {
+    package init(
+        from caller: GroupNumber, _ member: MemberState, _ switchboard: Switchboard, seed: UInt64
+    ) {
         self.caller = caller
         self.member = member
         self.switchboard = switchboard
@@ -34,10 +36,10 @@ final class GroupCalls: MemberCalls {
     }
 
     /// In milliseconds.
-    var nextTimeout: UInt64 { pending.first?.deadline ?? .max }
+    package var nextTimeout: UInt64 { pending.first?.deadline ?? .max }
 
     /// The node to which a group's commands go; nil if none is reachable.
-    func node(of group: GroupNumber) -> MemberID? {
+    package func node(of group: GroupNumber) -> MemberID? {
         group == .directory || group == caller ? switchboard.node : table?[group]?.replicas.first
     }
 
@@ -46,7 +48,7 @@ final class GroupCalls: MemberCalls {
     ///   - command: nil to count the keys instead.
     ///   - orderTime: The store's order time, from a caller that runs while an entry is applied.
     ///   - completion: Called later, with nil if the command has failed or its outcome is unknown.
-    func call(
+    package func call(
         _ group: GroupNumber, on node: MemberID? = nil, _ command: KVCommand?,
         after orderTime: Int64? = nil, timeout: UInt64 = GroupCalls.timeout,
         completion: @escaping (KVReply?) -> Void
@@ -60,7 +62,7 @@ final class GroupCalls: MemberCalls {
 
     /// Asks one replica. It needs ``StoreFeature/selfHealing``.
     /// - Parameter completion: Called later, with nil if there is no answer.
-    func ask(
+    package func ask(
         _ question: GroupQuestion, of group: GroupNumber, on node: MemberID,
         timeout: UInt64 = GroupCalls.timeout, completion: @escaping (KVReply?) -> Void
     ) {
@@ -68,7 +70,7 @@ final class GroupCalls: MemberCalls {
     }
 
     /// The first message to a node that has restarted is lost, because it resets the channel. So there are two attempts.
-    func askAgainIfLost(
+    package func askAgainIfLost(
         _ question: GroupQuestion, of group: GroupNumber, on node: MemberID, timeout: UInt64,
         completion: @escaping (KVReply?) -> Void
     ) {
@@ -81,8 +83,9 @@ final class GroupCalls: MemberCalls {
         }
     }
 
-    func ask(_ node: MemberID, _ question: MemberQuestion, completion: @escaping (KVReply?) -> Void)
-    {
+    package func ask(
+        _ node: MemberID, _ question: MemberQuestion, completion: @escaping (KVReply?) -> Void
+    ) {
         let (sent, group): (GroupQuestion, GroupNumber) =
             switch question {
             case .clients(let question): (.clients(question), .directory)
@@ -94,12 +97,12 @@ final class GroupCalls: MemberCalls {
     }
 
     /// Sends one replica a message that has no answer, and may be lost.
-    func tell(_ question: GroupQuestion, to group: GroupNumber, on node: MemberID) {
+    package func tell(_ question: GroupQuestion, to group: GroupNumber, on node: MemberID) {
         // An unsharded node transmits only while a call is pending.
         ask(question, of: group, on: node, timeout: 100) { _ in }
     }
 
-    func askState(
+    package func askState(
         of group: GroupNumber, on node: MemberID, completion: @escaping (ReplicaState?) -> Void
     ) {
         ask(.state, of: group, on: node) { reply in
@@ -108,12 +111,12 @@ final class GroupCalls: MemberCalls {
         }
     }
 
-    func after(milliseconds: UInt64, _ body: @escaping () -> Void) {
+    package func after(milliseconds: UInt64, _ body: @escaping () -> Void) {
         _ = add(to: nil, milliseconds) { _ in body() }
     }
 
     /// Returns a closure that any thread can call to complete the call.
-    func awaitReply(timeout: UInt64, _ completion: @escaping (KVReply?) -> Void)
+    package func awaitReply(timeout: UInt64, _ completion: @escaping (KVReply?) -> Void)
         -> @Sendable (KVReply) -> Void
     {
         let id: GroupCallID = add(to: nil, timeout, completion)
@@ -121,7 +124,7 @@ final class GroupCalls: MemberCalls {
     }
 
     /// The numbers start at random in each process.
-    func uniqueNumber() -> UInt64 {
+    package func uniqueNumber() -> UInt64 {
         lastNumber &+= 1
         return lastNumber
     }
@@ -136,21 +139,21 @@ final class GroupCalls: MemberCalls {
         return GroupCallID(node: switchboard.node, caller: caller, number: call.number)
     }
 
-    func change(_ change: DirectoryChange, completion: @escaping (KVReply?) -> Void) {
+    package func change(_ change: DirectoryChange, completion: @escaping (KVReply?) -> Void) {
         call(.directory, KVCommand(change), completion: completion)
     }
 
-    func finish(_ id: GroupCallID, with reply: KVReply?) {
+    package func finish(_ id: GroupCallID, with reply: KVReply?) {
         guard let index = pending.firstIndex(where: { $0.number == id.number }) else { return }
         pending.remove(at: index).completion(reply)
     }
 
-    func fail(to node: MemberID) { fail { $0.node == node } }
+    package func fail(to node: MemberID) { fail { $0.node == node } }
 
-    func expire() { fail { $0.deadline <= member.now } }
+    package func expire() { fail { $0.deadline <= member.now } }
 
     /// Drops the calls, whose closures refer to their callers.
-    func discard() { pending = [] }
+    package func discard() { pending = [] }
 
     private func fail(where hasFailed: (Call) -> Bool) {
         let failed: [Call] = pending.filter(hasFailed)
@@ -160,19 +163,19 @@ final class GroupCalls: MemberCalls {
 }
 
 /// Owns the directory changes that one caller has proposed recently, so that it does not repeat them too often.
-final class RecentChanges {
+package final class RecentChanges {
     private let calls: GroupCalls
     private let member: MemberState
     /// Each with the time in milliseconds from which it may be proposed again.
     private var changes: [(change: DirectoryChange, until: UInt64)] = []
 
-    init(_ calls: GroupCalls, _ member: MemberState) {
+    package init(_ calls: GroupCalls, _ member: MemberState) {
         self.calls = calls
         self.member = member
     }
 
     /// Whether the record of a new replica on a node is in flight or has just ended.
-    func isAddingReplica(on node: MemberID) -> Bool {
+    package func isAddingReplica(on node: MemberID) -> Bool {
         changes.contains { change, until in
             guard until > member.now, case .replicaAdded(_, let replica) = change else {
                 return false
@@ -184,7 +187,7 @@ final class RecentChanges {
     /// Proposes a change, unless the same one is in flight or has just ended.
     /// - Returns: False in that case.
     @discardableResult
-    func propose(_ change: DirectoryChange) -> Bool {
+    package func propose(_ change: DirectoryChange) -> Bool {
         changes.removeAll { $0.until <= member.now }
         guard !changes.contains(where: { $0.change == change }) else { return false }
         changes.append((change, .max))

@@ -1,24 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
+package import KVGateway
+package import KVStateMachine
 internal import Raft
 internal import Synchronization
 
 /// Copies the directory's subscriber counts into a data group's log, ahead of a command that can read them.
 ///
 /// So subscribing costs nothing in a group that runs no scripts and no transactions across groups.
-final class SubscriberMirror: SubscriberSource {
+package final class SubscriberMirror: SubscriberSource {
     private let log: SubscriberLog
     private let switchboard: Switchboard
 
-    init(_ log: SubscriberLog, _ switchboard: Switchboard) {
+    package init(_ log: SubscriberLog, _ switchboard: Switchboard) {
         self.log = log
         self.switchboard = switchboard
     }
 
-    var source: SubscriberTable { switchboard.subscribers.withLock { $0 } }
+    package var source: SubscriberTable { switchboard.subscribers.withLock { $0 } }
 
-    func update() {
+    package func update() {
         let goal: SubscriberTable = source
         guard goal.digest != log.expected.digest else { return }
         var isComplete: Bool = false

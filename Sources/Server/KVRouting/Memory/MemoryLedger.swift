@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
-internal import Raft
+package import KVGateway
+package import KVStateMachine
+package import Raft
 
 /// What one node knows about the memory of all nodes. Nothing of it is logged, and what another node has said expires.
-struct MemoryLedger {
+package struct MemoryLedger {
     private struct Node {
         let id: MemberID
         var limits: MemorySize = MemorySize()
@@ -30,30 +31,30 @@ struct MemoryLedger {
     init(node: MemberID) { nodes = [Node(id: node)] }
 
     /// This node's limits; 0 stands for none.
-    var limits: MemorySize {
+    package var limits: MemorySize {
         get { nodes[0].limits }
         set { nodes[0].limits = newValue }
     }
 
-    var hasLimits: Bool { nodes.contains { $0.limits != MemorySize() } }
+    package var hasLimits: Bool { nodes.contains { $0.limits != MemorySize() } }
 
     // MARK: Recording
 
     /// Takes the measurement of a local replica.
-    mutating func record(_ usage: ReplicaUsage, owners: SlotOwners) {
+    package mutating func record(_ usage: ReplicaUsage, owners: SlotOwners) {
         if local.record(usage, owners: owners) { return copyLocal() }
         set(local[usage.group], of: usage.group, at: 0)
     }
 
     /// Forgets a local replica that has stopped.
-    mutating func remove(_ group: GroupNumber) {
+    package mutating func remove(_ group: GroupNumber) {
         local.remove(group)
         set(nil, of: group, at: 0)
         copyLocal()
     }
 
     /// Takes another node's report.
-    mutating func receive(_ report: NodeUsage) {
+    package mutating func receive(_ report: NodeUsage) {
         if report.isComplete, !nodes.contains(where: { $0.id == report.node }) {
             nodes.append(Node(id: report.node))
         }
@@ -70,7 +71,7 @@ struct MemoryLedger {
     }
 
     /// Drops the reports that have expired.
-    mutating func review(_ map: ClusterMap?, at now: UInt64) {
+    package mutating func review(_ map: ClusterMap?, at now: UInt64) {
         (self.map, self.now) = (map, now)
         while let index = nodes.firstIndex(where: { $0.expiresAt <= now }) {
             clear(at: index, except: [])
@@ -118,7 +119,7 @@ struct MemoryLedger {
     // MARK: Reading
 
     /// This node's report about one replica, or about all.
-    func report(of group: GroupNumber? = nil) -> NodeUsage {
+    package func report(of group: GroupNumber? = nil) -> NodeUsage {
         let group: GroupNumber? = now < completeUntil ? nil : group
         let groups: [GroupNumber] = group.map { [$0] } ?? local.groups
         return NodeUsage(
@@ -127,13 +128,13 @@ struct MemoryLedger {
     }
 
     /// The level of a group's fullest node; nil if none has a limit.
-    func level(_ kind: MemoryKind, for group: GroupNumber) -> MemoryLevel? {
+    package func level(_ kind: MemoryKind, for group: GroupNumber) -> MemoryLevel? {
         nodes.lazy.compactMap { $0.replicas[group] == nil ? nil : Self.level(kind, of: $0) }.min {
             $0.free < $1.free
         }
     }
 
-    func level(_ kind: MemoryKind, on node: MemberID) -> MemoryLevel? {
+    package func level(_ kind: MemoryKind, on node: MemberID) -> MemoryLevel? {
         nodes.first { $0.id == node }.flatMap { Self.level(kind, of: $0) }
     }
 
@@ -143,10 +144,12 @@ struct MemoryLedger {
             node: node.id, kind: kind, limit: node.limits[kind], used: node.used[kind])
     }
 
-    func newestSize(of group: GroupNumber) -> MemorySize { newest[group]?.size ?? MemorySize() }
+    package func newestSize(of group: GroupNumber) -> MemorySize {
+        newest[group]?.size ?? MemorySize()
+    }
 
     /// The groups in which an eviction would make room on a node, and what they hold there.
-    func evictableGroups(at level: MemoryLevel, by policy: EvictionPolicy) -> [(
+    package func evictableGroups(at level: MemoryLevel, by policy: EvictionPolicy) -> [(
         group: GroupNumber, bytes: Int
     )] {
         guard let node = nodes.first(where: { $0.id == level.node }) else { return [] }
@@ -160,7 +163,7 @@ struct MemoryLedger {
     }
 
     /// The nodes that can choose a group's victims, the best first. Only the replica that serves a read knows of it.
-    func choosers(of group: GroupNumber) -> [MemberID] {
+    package func choosers(of group: GroupNumber) -> [MemberID] {
         nodes.compactMap { node -> (UInt8, UInt8, MemberID)? in
             guard let usage = node.replicas[group], usage.role == .leader || usage.role == .follower
             else { return nil }

@@ -1,25 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Raft
-internal import Synchronization
+package import Synchronization
 
 /// Shares a node's ``MemoryLedger`` between its threads.
-final class NodeMemory: Sendable {
+package final class NodeMemory: Sendable {
     private let ledger: Mutex<MemoryLedger>
     private let changes: Atomic<Int> = Atomic(0)
     /// The sum of ``ReplicaMemory/growth`` of the node's replicas.
-    let growth: Atomic<Int> = Atomic(0)
+    package let growth: Atomic<Int> = Atomic(0)
 
     init(node: MemberID) { ledger = Mutex(MemoryLedger(node: node)) }
 
     /// Stays the same while the ledger does.
-    var version: Int { changes.load(ordering: .relaxed) }
+    package var version: Int { changes.load(ordering: .relaxed) }
 
-    func read<Value: Sendable>(_ body: (MemoryLedger) -> Value) -> Value {
+    package func read<Value: Sendable>(_ body: (MemoryLedger) -> Value) -> Value {
         ledger.withLock { body($0) }
     }
 
-    func change(_ body: (inout MemoryLedger) -> Void) {
+    package func change(_ body: (inout MemoryLedger) -> Void) {
         ledger.withLock {
             body(&$0)
             changes.wrappingAdd(1, ordering: .relaxed)

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import KVGateway
+
 /// Owns the list of a front end's pipelines that have met a lock, and decides which are faster without locks.
 ///
 /// Pipelines with a common key take their locks one after the other. Commands without locks share rounds and log entries.

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
-internal import Raft
+package import KVGateway
+package import KVStateMachine
+package import Raft
 
 /// What the directory knows about a session.
 enum SessionState: Int64 {
@@ -34,14 +35,16 @@ struct RenewedSessions {
 }
 
 /// Looks sessions up in the directory for this node's replicas, and renews them.
-final class SessionDirectory {
+package final class SessionDirectory {
     private let member: MemberState
     private var renewed: RenewedSessions = RenewedSessions()
 
-    init(_ member: MemberState) { self.member = member }
+    package init(_ member: MemberState) { self.member = member }
 
     /// - Parameter answer: Gets a ``SessionState``; nil if the directory has not been asked or has not answered.
-    func renew(_ session: SessionID, isFirstUse: Bool, _ answer: @escaping (KVReply?) -> Void) {
+    package func renew(
+        _ session: SessionID, isFirstUse: Bool, _ answer: @escaping (KVReply?) -> Void
+    ) {
         guard !renewed.contains(session, at: member.now) || isFirstUse else { return answer(nil) }
         renewed.insert(session)
         // A command with the number 0 is never executed. Unlike a keep-alive, its refusal tells all three states apart.
@@ -61,7 +64,7 @@ final class SessionDirectory {
     }
 
     /// Tells the groups that a session has been closed. One that misses this finds out at its next renewal.
-    static func announceClose(
+    package static func announceClose(
         of session: SessionID, _ calls: GroupCalls, then body: @escaping () -> Void
     ) {
         guard let table = calls.table, table.supportsDatabases else { return body() }

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
-internal import Raft
+internal import KVGateway
+package import KVStateMachine
+package import Raft
 
 /// Holds a session's first write to a group until the directory has confirmed the session, and renews it in the background afterwards.
 ///
 /// `NOSESSION` promises that no attempt of a write is ever executed. So for a session that has existed, only the store gives
 /// that reply, after the group has logged the end.
-final class SessionGate {
+package final class SessionGate {
     private let member: MemberState
     private let writes: WriteBatcher
     private let calls: GroupCalls
@@ -54,7 +55,7 @@ final class SessionGate {
     }
 
     /// Logs the end of a session, if it has written to this group.
-    func close(_ session: SessionID, _ answer: @escaping (KVReply?) -> Void) {
+    package func close(_ session: SessionID, _ answer: @escaping (KVReply?) -> Void) {
         member.node.read(NodeRead(consistency: .linearizable)) { [weak self] store, _ in
             if store.knows(session) { self?.logEnd(of: session, answer) } else { answer(.ok) }
             return true

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVStateMachine
+internal import KVGateway
+package import KVStateMachine
 import RESP
 import Raft
 
@@ -207,5 +208,7 @@ extension GroupOperation.Answer {
 }
 
 extension SlotOwners {
-    func route(to slot: UInt16) -> SlotRoute { SlotRoute(slot: slot, epoch: self[slot].epoch) }
+    package func route(to slot: UInt16) -> SlotRoute {
+        SlotRoute(slot: slot, epoch: self[slot].epoch)
+    }
 }

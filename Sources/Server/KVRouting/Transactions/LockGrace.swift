@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import KVGateway
 import KVStateMachine
 
 /// Chooses how long a ``TransactionResolver`` leaves a lock to its coordinator.

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVStateMachine
+internal import KVGateway
+package import KVStateMachine
 import Raft
 
 /// Owns the requests that wait at one replica for the locks of transactions across groups, and starts them in order.
 ///
 /// The queue only saves log entries and prevents starvation. Safety comes from the store, which rejects commands on locked keys.
-final class LockQueue {
+package final class LockQueue {
     private enum Kind {
         case read, write
         /// A `prepare` or a `decide`.
@@ -42,16 +43,16 @@ final class LockQueue {
     }
 
     /// nil until the store is sharded.
-    var table: TransactionTable?
-    var routing: RoutingTable? {
+    package var table: TransactionTable?
+    package var routing: RoutingTable? {
         didSet {
             isGroupDown = routing.map { !$0.groups.dropFirst().allSatisfy($0.isServing) } ?? true
         }
     }
     /// The number of the latest ``RequestChain``. It starts at a random value in each process.
-    var lastChain: UInt64 = 0
+    package var lastChain: UInt64 = 0
     /// The time in milliseconds before which no new lock is taken, because a backup is about to begin.
-    var drainsUntil: UInt64 = 0
+    package var drainsUntil: UInt64 = 0
     /// When ``resume()`` has to be called, in milliseconds.
     private(set) var nextCheck: UInt64 = .max
     private(set) var waitCount: UInt64 = 0
@@ -77,7 +78,7 @@ final class LockQueue {
     /// How long a request waits without progress while a group is known to be down, in milliseconds.
     static var timeout: UInt64 { 2500 }
     /// How long a backup blocks new locks: enough for the ``TransactionResolver`` to end open ones, but less than coordinators retry.
-    static var drainMilliseconds: UInt64 { 2000 }
+    package static var drainMilliseconds: UInt64 { 2000 }
     /// After a request has waited this long for one lock, transactions may overtake it on its other keys.
     private static var stalledMilliseconds: UInt64 { 500 }
 
@@ -88,7 +89,7 @@ final class LockQueue {
     var waitingCount: Int { waiting.count }
 
     /// True if there is no lock, and no step that could take one is on its way through the log.
-    var isDrained: Bool {
+    package var isDrained: Bool {
         table?.locks.isEmpty != false
             && !entries.contains {
                 if case .step(true, _) = $0.kind { !$0.isWaiting && !$0.isRemoved } else { false }

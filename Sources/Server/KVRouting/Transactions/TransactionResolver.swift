@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVStateMachine
+package import KVGateway
+package import KVStateMachine
 import Raft
 
 /// Ends the transactions that their coordinators have left open, while this member leads its group.
 ///
 /// It decides nothing: a lock is released only after the home's log has aborted the transaction.
-final class TransactionResolver {
+package final class TransactionResolver {
     private struct Deadline {
         var time: UInt64
         /// What ``LockGrace`` adds to the time; nil for a decision, and for a lock that is abandoned or has timed out.
@@ -15,7 +16,7 @@ final class TransactionResolver {
     }
 
     /// When to call ``advance(mayAct:)``, in milliseconds.
-    private(set) var nextCheck: UInt64 = .max
+    package private(set) var nextCheck: UInt64 = .max
     private let member: MemberState
     private let writes: WriteBatcher
     private let locks: LockQueue
@@ -39,11 +40,11 @@ final class TransactionResolver {
     /// A call to a node that has died takes long to fail, so the next attempt does not wait for that.
     private static var retryMilliseconds: UInt64 { 300 }
 
-    init(_ backEnd: BackEnd, _ locks: LockQueue, _ calls: GroupCalls) {
+    package init(_ backEnd: BackEnd, _ locks: LockQueue, _ calls: GroupCalls) {
         (member, writes, self.locks, self.calls) = (backEnd.member, backEnd.writes, locks, calls)
     }
 
-    var statistics: TransactionStatistics {
+    package var statistics: TransactionStatistics {
         var figures: TransactionStatistics = TransactionStatistics()
         guard let table = locks.table else { return figures }
         let times: [Int64] =
@@ -57,7 +58,7 @@ final class TransactionResolver {
     }
 
     /// Proposes a step whose coordinator does not wait for it.
-    func post(_ command: KVCommand) {
+    package func post(_ command: KVCommand) {
         // No client waits for a `finish` without a lock, so several can share one entry.
         guard case .finish(let id, _) = TransactionStep(command), locks.table?.locks[id] == nil
         else { return writes.append(own: command) }
@@ -65,14 +66,14 @@ final class TransactionResolver {
         nextCheck = min(nextCheck, member.now + Self.batchMilliseconds)
     }
 
-    func abandon(_ id: TransactionID) {
+    package func abandon(_ id: TransactionID) {
         (abandoned[id], deadlines[id]) = (member.now, nil)
         nextCheck = min(nextCheck, member.now + Self.batchMilliseconds)
     }
 
     /// Call it after every entry.
     @inline(__always)
-    func applied() {
+    package func applied() {
         guard nextCheck == .max, locks.table?.hasOpenTransactions == true else { return }
         nextCheck = member.now + Self.pollMilliseconds
     }
@@ -82,7 +83,7 @@ final class TransactionResolver {
     /// Followers track the deadlines too, so that a new leader does not start to wait again.
     ///
     /// A restart loses them, so a new leader also goes by the times in the log. Otherwise frequent restarts would keep a lock for ever.
-    func advance(mayAct: Bool) {
+    package func advance(mayAct: Bool) {
         for command in exchange(&finishes, with: []) { writes.append(own: command) }
         // unordered: the result is a dictionary
         abandoned = abandoned.filter { member.now < $0.value + Self.graceMilliseconds }

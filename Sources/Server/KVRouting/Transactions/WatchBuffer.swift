@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import KVGateway
 import KVStateMachine
 
 /// Owns the events of a ``MergedWatch`` that wait until a transaction's changes have arrived from all of its groups.

@@ -5,12 +5,12 @@ internal import RESP
 internal import Raft
 
 /// Answers ``AdminRequest``s, and owns the `ACL LOG`.
-final class AdminRequests {
-    let control: ClientControl
+package final class AdminRequests {
+    package let control: ClientControl
     let scriptLimits: ScriptLimitSettings
-    let survey: ClusterSurvey
-    let clock: ClientClock
-    let idleTimes: IdleTimes
+    package let survey: ClusterSurvey
+    package let clock: ClientClock
+    package let idleTimes: IdleTimes
     let info: InfoReport
     let inquiries: Inquiries
 
@@ -191,7 +191,7 @@ final class AdminRequests {
         }
     }
 
-    func apply(_ change: ConfigChange) {
+    package func apply(_ change: ConfigChange) {
         switch change {
         case .maximumMemory(let bytes): dataLimit.own = bytes
         case .evictionPolicy(let policy): dataLimit.policy = policy

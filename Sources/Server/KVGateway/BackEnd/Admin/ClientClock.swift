@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVStateMachine
+package import KVStateMachine
 import RESP
 import Raft
 
 /// Keeps the time that clients see with the wall clocks of a majority, and the log's time with that. See `ClockSetting`.
-final class ClientClock {
+package final class ClientClock {
     /// Set in a data group that shows the directory's time: how far that is ahead of the group's, in milliseconds.
-    var directoryLead: Int64?
+    package var directoryLead: Int64?
 
     private let member: MemberState
     private let writes: WriteBatcher
@@ -24,7 +24,7 @@ final class ClientClock {
     private var readings: MicrosecondClock = MicrosecondClock()
 
     /// Clocks agree if they differ by at most this many milliseconds.
-    static var tolerance: Int64 { 10_000 }
+    package static var tolerance: Int64 { 10_000 }
 
     init(_ member: MemberState, _ writes: WriteBatcher) {
         (self.member, self.writes) = (member, writes)
@@ -92,7 +92,7 @@ final class ClientClock {
     }
 
     /// Logs a setting, unless this member does not lead or another one is on its way.
-    func propose(_ setting: ClockSetting) {
+    package func propose(_ setting: ClockSetting) {
         guard !isProposing, member.view.isLeader, member.view.isServing, !member.isStandby,
             !member.isHalted
         else { return }

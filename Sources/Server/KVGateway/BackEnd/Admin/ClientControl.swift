@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
+package import KVStateMachine
 internal import RESP
 
 /// Runs ``ClientRequest``s. It owns the surveys that front ends have yet to answer, and the end of `CLIENT PAUSE`.
-final class ClientControl {
+package final class ClientControl {
     /// When the pause ends, in milliseconds; never if there is none.
     private(set) var pauseEnd = UInt64.max
 
@@ -46,7 +46,7 @@ final class ClientControl {
     }
 
     /// Runs another member's `CLIENT LIST` or `CLIENT KILL`.
-    func answer(_ words: [[UInt8]], kills: Bool, _ reply: @escaping (KVReply?) -> Void) {
+    package func answer(_ words: [[UInt8]], kills: Bool, _ reply: @escaping (KVReply?) -> Void) {
         let filter: ClientFilter? = RequestArguments.with(words) {
             try? ClientFilter($0, forKill: kills, users: member.view.users)
         }

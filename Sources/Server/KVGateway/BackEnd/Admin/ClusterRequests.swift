@@ -2,10 +2,10 @@
 
 internal import KVStateMachine
 internal import RESP
-internal import Raft
+package import Raft
 
 /// Asks the node about the cluster, or to change it, and writes the replies. It owns nothing.
-struct ClusterRequests {
+package struct ClusterRequests {
     let member: MemberState
 
     /// Longer than an election takes, if a majority is reachable.
@@ -77,7 +77,9 @@ struct ClusterRequests {
     }
 
     /// Replies with the index of the entry that starts the change, and the id and invitation of each new member.
-    static func answer(_ result: Result<MembershipOutcome, MembershipError>, _ ticket: Ticket) {
+    package static func answer(
+        _ result: Result<MembershipOutcome, MembershipError>, _ ticket: Ticket
+    ) {
         switch result {
         case .failure(let error): ticket.refuse(error.replyText)
         case .success(let outcome):
@@ -150,7 +152,7 @@ struct ClusterRequests {
 }
 
 extension MembershipError {
-    var replyText: String { "\(code) \(self)" }
+    package var replyText: String { "\(code) \(self)" }
 
     fileprivate var code: String {
         switch self {

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
+package import KVStateMachine
 internal import RESP
 internal import Raft
 
 /// Answers `CLIENT LIST` and `PUBSUB`, and asks the other members for their part if the scope is the cluster.
 ///
 /// It bypasses the log, so it also works on a standby and without a leader. A member that does not answer is left out.
-final class ClusterSurvey {
+package final class ClusterSurvey {
     /// nil if the process has no channels to other members.
-    weak var calls: (any MemberCalls)?
+    package weak var calls: (any MemberCalls)?
 
     private let member: MemberState
     private let pubSub: PubSub
@@ -88,7 +88,7 @@ final class ClusterSurvey {
     }
 
     /// Answers another member.
-    func answer(_ question: ClientQuestion, _ reply: @escaping (KVReply?) -> Void) {
+    package func answer(_ question: ClientQuestion, _ reply: @escaping (KVReply?) -> Void) {
         switch question {
         case .list(let words): control.answer(words, kills: false, reply)
         case .names(let topic, let pattern):

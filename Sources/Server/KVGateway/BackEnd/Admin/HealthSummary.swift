@@ -7,6 +7,11 @@ package struct HealthSummary {
     package struct Link: Codable, Equatable, Sendable {
         package let sender: MemberID
         package let receiver: MemberID
+
+        package init(sender: MemberID, receiver: MemberID) {
+            self.sender = sender
+            self.receiver = receiver
+        }
     }
 
     package let node: MemberID

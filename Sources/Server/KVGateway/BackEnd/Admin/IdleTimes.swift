@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
+package import KVStateMachine
 internal import RESP
 internal import Raft
 
@@ -17,9 +17,9 @@ private struct IdleReport: Codable {
 ///
 /// Only the member that serves a read knows of it, so every member of the key's group has to answer. Clients delete keys
 /// that look idle, so the result may be too low, but never too high.
-final class IdleTimes {
+package final class IdleTimes {
     /// nil if the process has no channels to other members.
-    weak var calls: (any MemberCalls)?
+    package weak var calls: (any MemberCalls)?
 
     private let member: MemberState
     /// Since when the members have recorded every access, as far as this one knows, in monotonic milliseconds.
@@ -47,7 +47,7 @@ final class IdleTimes {
     }
 
     /// Answers ``MemberQuestion/idleTime(_:in:)``. Returns nil if the group does not serve the key.
-    func report(on key: DatabaseKey) -> KVReply? {
+    package func report(on key: DatabaseKey) -> KVReply? {
         ownReport(on: key).map { .bytes(.encoding($0)) }
     }
 

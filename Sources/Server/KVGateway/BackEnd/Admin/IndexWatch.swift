@@ -5,8 +5,8 @@ internal import KVStateMachine
 /// Follows the builds of a replica's indexes. It decides which of them readiness waits for, and when they are blocked.
 ///
 /// All members build a new index at the same time, so waiting for one would take the whole cluster out of service.
-final class IndexWatch {
-    private(set) var status: IndexStatus = IndexStatus()
+package final class IndexWatch {
+    package private(set) var status: IndexStatus = IndexStatus()
     /// When ``review(_:at:)`` is due, in milliseconds.
     private(set) var nextCheck: UInt64 = .max
     var onChange: ((_ old: IndexStatus, _ new: IndexStatus) -> Void)?

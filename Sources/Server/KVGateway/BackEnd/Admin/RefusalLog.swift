@@ -4,9 +4,9 @@ internal import KVStateMachine
 internal import RESP
 
 /// Owns the entries of `ACL LOG`: the requests that this member has recently denied.
-struct RefusalLog {
+package struct RefusalLog {
     /// Where a denied command was issued, as `ACL LOG` names it.
-    enum Context: String {
+    package enum Context: String {
         case command = "toplevel"
         case transaction = "multi"
         case script = "lua"

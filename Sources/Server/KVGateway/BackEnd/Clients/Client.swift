@@ -1,26 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
-internal import RESP
+package import KVStateMachine
+package import RESP
 internal import Raft
 
 /// Owns what the back end knows about one connection, and is how replies and events reach its front end.
-final class Client {
+package final class Client {
     let connection: ConnectionID
     /// The number that `CLIENT ID` shows.
-    let id: UInt64
-    let outbox: ReplyOutbox
+    package let id: UInt64
+    package let outbox: ReplyOutbox
 
-    var reads = ClientReads()
-    var writes = ClientWrites()
+    package var reads = ClientReads()
+    package var writes = ClientWrites()
     var reserved = ReservedMemory()
-    var chain: RequestChain = RequestChain()
+    package var chain: RequestChain = RequestChain()
     /// The latest request that the ``ShardAdmission`` has held.
-    var sessionCheck: (reply: UInt32, state: SessionCheck)?
+    package var sessionCheck: (reply: UInt32, state: SessionCheck)?
     /// See ``Notice/subscribesAlso(_:)``.
     var furtherSubscriptions: [[UInt8]] = []
     /// Keeps the download of ``NodeGroups/readBackup(_:at:_:)`` alive.
-    var backupDownload: AnyObject?
+    package var backupDownload: AnyObject?
     /// The parts of a large command that have arrived from another node.
     var upload: LargeRequest?
     /// The large replies that are being sent to another node.
@@ -34,7 +34,7 @@ final class Client {
     private(set) var deferred = DeferredRequests()
     private(set) var backlog = Backlog()
     /// False once the connection has ended. Its pending work then sends nothing.
-    private(set) var isOpen = true
+    package private(set) var isOpen = true
     /// False once the connection is closing.
     private(set) var wantsEvents = true
 
@@ -145,7 +145,7 @@ final class Client {
     // MARK: Waiting
 
     /// Has ``BackEnd/resumeClients()`` look at the client.
-    func schedule() {
+    package func schedule() {
         guard isOpen, !isScheduled else { return }
         isScheduled = true
         scheduler.add(self)
@@ -248,17 +248,17 @@ struct ReservedMemory {
 }
 
 /// The right to answer one request.
-struct Ticket {
-    let client: Client
-    let reply: UInt32
+package struct Ticket {
+    package let client: Client
+    package let reply: UInt32
     let version: ProtocolVersion
-    var route: SlotRoute = .none
+    package var route: SlotRoute = .none
 
     /// The size from which a reply gets a buffer of its own.
     private static var longReplyBytes: Int { 16 << 10 }
 
     @inline(__always)
-    func send(_ reply: consuming Reply, byteCount: Int = 0) {
+    package func send(_ reply: consuming Reply, byteCount: Int = 0) {
         if let options = client.outbox.downloadOptions,
             client.beginDownload(of: copy reply, number: self.reply, options)
         {
@@ -270,7 +270,7 @@ struct Ticket {
     /// Answers with the RESP that `write` appends.
     /// - Parameter byteCount: Its approximate size, if it may be long.
     @inline(__always)
-    func answer(byteCount: Int = 0, _ write: (ReplyWriter, inout [UInt8]) -> Void) {
+    package func answer(byteCount: Int = 0, _ write: (ReplyWriter, inout [UInt8]) -> Void) {
         guard client.isOpen else { return }
         let writer = ReplyWriter(version: version)
         guard byteCount >= Self.longReplyBytes else {
@@ -302,13 +302,13 @@ struct Ticket {
     }
 
     /// See ``Reply/redirected(_:)``.
-    func redirect(_ bytes: [UInt8] = []) {
+    package func redirect(_ bytes: [UInt8] = []) {
         client.chain.isBroken = client.chain.number != 0
         send(.redirected(bytes))
     }
 
     /// - Parameter reason: `KVReply.redirect` or `KVReply.locked`.
-    func turnAway(_ reason: KVReply) {
+    package func turnAway(_ reason: KVReply) {
         guard reason.isLocked else { return redirect() }
         guard client.chain.number != 0 else { return turnAwayUnchained() }
         client.chain.isBroken = true
@@ -334,7 +334,7 @@ struct Ticket {
             to: route, ignoresLocks: client.reads.consistency != .linearizable, keys)
     }
 
-    func refuse(_ text: [UInt8]) { send(.refused(text)) }
+    package func refuse(_ text: [UInt8]) { send(.refused(text)) }
 
-    func refuse(_ text: String) { refuse(Array(text.utf8)) }
+    package func refuse(_ text: String) { refuse(Array(text.utf8)) }
 }

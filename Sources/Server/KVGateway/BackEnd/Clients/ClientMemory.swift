@@ -7,10 +7,10 @@ internal import Raft
 ///
 /// Half of ``GatewayOptions/clientMemory`` is granted in order of arrival. The rest is for the bytes that every connection is
 /// assured of, and for one *favored* connection at a time that may exceed the limit. So some client always makes progress.
-final class ClientMemory {
+package final class ClientMemory {
     /// The bytes that any client may claim.
     let limit: Int
-    let loans: ValueLoans
+    package let loans: ValueLoans
     private(set) var largeTurns: LargeTurns = LargeTurns()
     /// The turns of other nodes' clients. Each has a turn of its own node, so one queue for both could deadlock two nodes.
     private(set) var uploadTurns: LargeTurns = LargeTurns()
@@ -37,7 +37,7 @@ final class ClientMemory {
     /// The bytes of long replies that one iteration creates, unless a single reply is longer.
     private static var bytesPerIteration: Int { 16 << 20 }
     /// How many copies of a long command exist on its way: encoded, proposed, numbered, as an entry, and for two followers.
-    static var copiesInFlight: Int { 6 }
+    package static var copiesInFlight: Int { 6 }
 
     init(_ member: MemberState, _ clients: ClientTable) {
         self.member = member

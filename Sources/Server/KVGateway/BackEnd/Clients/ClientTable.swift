@@ -4,9 +4,9 @@ internal import KVStateMachine
 internal import Raft
 
 /// Owns the back end's ``Client`` for every connection, and a ``ReplyOutbox`` for every front end.
-final class ClientTable {
+package final class ClientTable {
     /// Those of this node's front ends, and then those of links.
-    private(set) var outboxes: [ReplyOutbox]
+    package private(set) var outboxes: [ReplyOutbox]
     let frontEndCount: Int
     /// By front end and slot.
     private var slots: [[Client?]]
@@ -63,7 +63,7 @@ final class ClientTable {
     }
 
     /// Adds a front end at the other end of a link, and returns its index.
-    func openLink() -> Int {
+    package func openLink() -> Int {
         if let index = closedLinks.popLast() { return index }
         outboxes.append(ReplyOutbox(frontEnd: outboxes.count, isLink: true))
         slots.append([])
@@ -91,7 +91,7 @@ final class ClientTable {
         outboxes[batch.frontEnd].receive(batch.header, batch.usage)
     }
 
-    func broadcast(_ message: Broadcast) {
+    package func broadcast(_ message: Broadcast) {
         for outbox in outboxes[..<frontEndCount] { outbox.send(.broadcast(message), byteCount: 0) }
         guard case .messagesLost = message else { return }
         for outbox in outboxes[frontEndCount...] where !closedLinks.contains(outbox.frontEnd) {
@@ -137,18 +137,20 @@ final class ClientScheduler {
 }
 
 /// Owns a list of clients that wait for one condition, each listed once.
-struct WaitList {
+package struct WaitList {
     private var clients: [Client] = []
     private var ids: Set<UInt64> = []
 
+    package init() {}
+
     var isEmpty: Bool { clients.isEmpty }
 
-    mutating func add(_ client: Client) {
+    package mutating func add(_ client: Client) {
         if ids.insert(client.id).inserted { clients.append(client) }
     }
 
     /// Schedules the clients, the longest waiting first, and empties the list.
-    mutating func scheduleAll() {
+    package mutating func scheduleAll() {
         for client in clients { client.schedule() }
         self = WaitList()
     }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// Owns the count of bytes in proposed commands and pending reads, and the clients that wait for it to fall.
-final class InFlightLimit {
+package final class InFlightLimit {
     private(set) var bytes = 0
     /// The part that is in a ``LargeRequest``. It raises the limit, so that other commands need not wait for it.
     private(set) var largeBytes: Int = 0
@@ -31,7 +31,7 @@ final class InFlightLimit {
         release(-change)
     }
 
-    func release(_ count: Int) {
+    package func release(_ count: Int) {
         bytes -= count
         assert(bytes >= 0, "\(bytes) bytes are in flight")
         if !waiting.isEmpty, bytes < limit { waiting.scheduleAll() }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
+package import KVStateMachine
 internal import Raft
 
 /// Owns a large reply while it is sent on a link to another node.
@@ -69,7 +69,9 @@ struct ReplyDownload {
 
 extension MemberState {
     /// nil until every node can take a reply in parts.
-    var downloadOptions: LargeValueOptions? { view.supportsLargeValues ? options.largeValues : nil }
+    package var downloadOptions: LargeValueOptions? {
+        view.supportsLargeValues ? options.largeValues : nil
+    }
 }
 
 extension Client {
@@ -109,7 +111,7 @@ extension Client {
 
 extension KVReply {
     /// Replaces each bulk string by what `body` returns for its position and its bytes.
-    func replacingStrings(
+    package func replacingStrings(
         from position: inout UInt32, _ body: (UInt32, [UInt8]) -> [UInt8]
     ) -> KVReply {
         switch self {

@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// Owns the batch that the back end is filling for one front end, and counts the memory of that front end's clients.
-final class ReplyOutbox {
+package final class ReplyOutbox {
     let frontEnd: Int
     /// True if the front end is at the other end of a link, and so perhaps on another node.
     let isLink: Bool
     /// True if the front end is in another process, and so cannot borrow values.
-    var isRemote: Bool = false
+    package var isRemote: Bool = false
     /// Set if large replies are sent in parts, because the front end is in another process.
-    var downloadOptions: LargeValueOptions?
+    package var downloadOptions: LargeValueOptions?
     /// See ``RequestBatch/directoryIndex``, and the time in milliseconds when it last rose.
-    var directoryIndex: (value: UInt64, since: UInt64) = (0, 0)
+    package var directoryIndex: (value: UInt64, since: UInt64) = (0, 0)
     private(set) var sequence = BatchSequence()
     /// What the front end last reported.
     private(set) var usage = FrontEndUsage()
@@ -46,7 +46,7 @@ final class ReplyOutbox {
     }
 
     /// True if a batch has to be sent.
-    var hasWork: Bool { !batch.entries.isEmpty || sequence.isUrgent }
+    package var hasWork: Bool { !batch.entries.isEmpty || sequence.isUrgent }
 
     /// Updates the count after a change of ``Client/heldBytes``.
     @inline(__always)

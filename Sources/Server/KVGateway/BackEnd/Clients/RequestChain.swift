@@ -6,17 +6,19 @@ import KVStateMachine
 ///
 /// After a rejection, the group rejects the rest of the chain too, which keeps them in order. See `BrokenChains` in the
 /// store.
-struct RequestChain {
+package struct RequestChain {
     /// 0 if the front end does not use chains.
-    var number: UInt64 = 0
-    var isBroken: Bool = false
+    package var number: UInt64 = 0
+    package var isBroken: Bool = false
+
+    package init(number: UInt64 = 0) { self.number = number }
 
     /// True if its requests run under the lock of their pipeline.
-    var isLocked: Bool { PipelineLock.isNeeded(byChain: number) }
+    package var isLocked: Bool { PipelineLock.isNeeded(byChain: number) }
 }
 
 /// How far the validation of the session of a client's next request has come.
-enum SessionCheck {
+package enum SessionCheck {
     case pending, passed
     case failed(String)
 }

@@ -3,7 +3,7 @@
 internal import KVStateMachine
 
 /// Owns the store's values that front ends are sending in place, and limits those that only slow clients keep alive.
-final class ValueLoans {
+package final class ValueLoans {
     /// The bytes of lent values that the store has since replaced or deleted, as of the last check.
     private(set) var orphanedBytes = 0
 
@@ -45,7 +45,7 @@ final class ValueLoans {
     }
 
     /// Gives the front end of a link its own copies, because the link ends.
-    func copyAll(lentTo frontEnd: Int) {
+    package func copyAll(lentTo frontEnd: Int) {
         var copies: [UnsafeRawPointer?: [UInt8]] = unsafe [:]
         for (_, loan) in loans.sorted(by: { $0.key < $1.key })
         where loan.client.outbox.frontEnd == frontEnd {

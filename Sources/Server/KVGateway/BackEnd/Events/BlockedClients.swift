@@ -11,7 +11,7 @@ internal import Raft
 ///
 /// A pop cannot be withdrawn from the log. So it is proposed only after this member has applied the push, when it is known
 /// that the client still waits and is still permitted.
-final class BlockedClients {
+package final class BlockedClients {
     private let member: MemberState
     private let reads: ReadBatcher
     private let admission: WriteAdmission
@@ -27,9 +27,9 @@ final class BlockedClients {
     private var unverified: [BlockedCommand] = []
     private var nextNumber: UInt64 = 0
     /// True if the group's slots have changed since the waiting commands were checked.
-    var haveSlotsChanged = false
+    package var haveSlotsChanged = false
     /// True if clients are to wait on another replica, because this one is about to stop.
-    var isLeaving = false
+    package var isLeaving = false
 
     init(
         _ member: MemberState, _ reads: ReadBatcher, _ admission: WriteAdmission,
@@ -42,10 +42,10 @@ final class BlockedClients {
         writes.popOutcome = { [weak self] in self?.keepsWaiting($0, after: $1) ?? false }
     }
 
-    var count: Int { commands.count - uncounted }
+    package var count: Int { commands.count - uncounted }
     var isEmpty: Bool { commands.isEmpty }
 
-    var waits: WaitCounts {
+    package var waits: WaitCounts {
         let keys: (all: Int, ofGroups: Int) = queues.keyCounts
         return WaitCounts(timeouts: timeouts.count, keys: keys.all, keysOfGroups: keys.ofGroups)
     }

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
+package import KVStateMachine
 internal import Raft
 
 /// Owns one blocking command, from its arrival until its reply.
-final class BlockedCommand {
+package final class BlockedCommand {
     /// The state of a blocking command between its arrival and its reply.
     enum Stage {
         /// A read has yet to show whether there is an element.
@@ -19,7 +19,7 @@ final class BlockedCommand {
         case notified
     }
 
-    let ticket: Ticket
+    package let ticket: Ticket
     let command: LogCommand
     let details: LogDetails?
     /// The command in its log format.
@@ -74,7 +74,7 @@ final class BlockedCommand {
     var isRead: Bool { command.id.kind == .read && turn == nil }
 
     /// The keys that it uses in this group.
-    var commandKeys: CommandKeys {
+    package var commandKeys: CommandKeys {
         guard turn == nil else {
             return CommandKeys(names: keys.map(\.key))
         }

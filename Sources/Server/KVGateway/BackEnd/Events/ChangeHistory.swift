@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import KVStateMachine
-internal import Raft
+package import Raft
 
 /// A position in the sequence of all key changes: a log index, and an offset into that entry's changes.
-struct ChangePosition: Comparable {
-    var index: LogIndex
+package struct ChangePosition: Comparable {
+    package var index: LogIndex
     /// The number of the entry's changes that precede this position; `Int.max` means all of them.
     var count = Int.max
 
-    static func < (a: ChangePosition, b: ChangePosition) -> Bool {
+    package static func < (a: ChangePosition, b: ChangePosition) -> Bool {
         (a.index, a.count) < (b.index, b.count)
     }
 
@@ -17,19 +17,19 @@ struct ChangePosition: Comparable {
     ///
     /// The string identifies the cluster, because a cluster restored from a backup has different changes at the same
     /// positions.
-    func text(in cluster: ClusterID?) -> String {
+    package func text(in cluster: ClusterID?) -> String {
         (count == .max ? "\(index)" : "\(index).\(count)")
             + (cluster.map { "-" + String($0.high >> 40, radix: 16) } ?? "")
     }
 
-    init(index: LogIndex, count: Int = .max) {
+    package init(index: LogIndex, count: Int = .max) {
         self.index = index
         self.count = count
     }
 
     /// Parses a revision string from ``text(in:)``, ignoring its cluster suffix.
     /// - Returns: nil if the string is malformed.
-    init?(_ text: String) {
+    package init?(_ text: String) {
         let parts = text.prefix { $0 != "-" }.split(
             separator: ".", omittingEmptySubsequences: false)
         guard let index = parts.first.flatMap({ UInt64($0) }), parts.count <= 2 else { return nil }

@@ -7,11 +7,11 @@ internal import Raft
 /// Owns the subscriptions of this member's clients, and sends them messages, keyspace events and Sentinel events.
 ///
 /// `PUBLISH` is a log command. Every member sends the message to its own subscribers when it applies the command.
-final class PubSub {
+package final class PubSub {
     /// The value of `notify-keyspace-events`; nil until a client sets it.
     var keyEvents: KeyEvents?
     /// The ids of the subscribers that have sent ``Notice/forwards``. Only looked up.
-    var forwardingClients: Set<UInt64> = []
+    package var forwardingClients: Set<UInt64> = []
     weak var reporter: SubscriberReporter?
     private(set) var subscribers = Topics(
         channels: SubscriberIndex(of: .channel), patterns: SubscriberIndex(of: .pattern),
@@ -86,7 +86,7 @@ final class PubSub {
     }
 
     /// True if a client may get keyspace events.
-    var wantsKeyEvents: Bool {
+    package var wantsKeyEvents: Bool {
         subscribers.channels.keyEventNames + subscribers.patterns.keyEventNames > 0
             || keyEvents != nil && subscribers.patterns.count > 0
     }
@@ -131,7 +131,7 @@ final class PubSub {
     }
 
     /// Sends a Sentinel event.
-    func publish(_ event: SentinelEvents.Event) {
+    package func publish(_ event: SentinelEvents.Event) {
         let (channel, text) = (Array(event.channel.utf8), Array(event.message.utf8))
         _ = push([Array("message".utf8), channel, text], to: subscribers.channels[channel])
         for pattern in subscribers.patterns.patterns(matching: channel) {
@@ -152,7 +152,7 @@ final class PubSub {
     }
 
     /// - Parameter audience: Whether a subscriber gets the event; nil if all do.
-    func publish(_ event: KeyEvent, to audience: ((Client) -> Bool)?) {
+    package func publish(_ event: KeyEvent, to audience: ((Client) -> Bool)?) {
         let wanted = keyEvents ?? .all
         guard wanted.contains(event.type) else { return }
         let isForAll = keyEvents != nil

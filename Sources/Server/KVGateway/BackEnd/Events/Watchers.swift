@@ -8,7 +8,7 @@ internal import Raft
 ///
 /// A watcher is sent the history as fast as it reads. One that falls behind the history, or comes back too late, gets
 /// `begin` and a full resync.
-final class Watchers {
+package final class Watchers {
     private let member: MemberState
     private let reads: ReadBatcher
     private var history: ChangeHistory
@@ -21,7 +21,7 @@ final class Watchers {
     private var idlePosition: ChangePosition = ChangePosition(index: .zero)
     private var hasNewChanges = false
     /// See ``GroupSlots/lastRelease``.
-    var lastRelease: UInt64 = 0 { didSet { if lastRelease != oldValue { activateAll() } } }
+    package var lastRelease: UInt64 = 0 { didSet { if lastRelease != oldValue { activateAll() } } }
 
     /// Owns one `KV.WATCH` client's key filter, position in the history and initial sync progress.
     private final class Watcher {

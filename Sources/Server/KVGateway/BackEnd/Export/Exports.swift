@@ -4,7 +4,7 @@ internal import KVStateMachine
 internal import Raft
 
 /// What a connection has chosen with `REPLCONF`.
-struct ExportOptions {
+package struct ExportOptions {
     /// False for a replica, which expects a stream of commands after the file.
     var wantsOnlyFile: Bool = false
     var wantsOnlyFunctions: Bool = false

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
-internal import Raft
+package import KVStateMachine
+package import Raft
 
 /// A question that a back end asks another member without the log.
-enum MemberQuestion {
+package enum MemberQuestion {
     case clients(ClientQuestion)
     /// The answer is `OK` once the member has applied the entry.
     case applied(LogIndex)
@@ -12,7 +12,7 @@ enum MemberQuestion {
 }
 
 /// The channels to the other members' back ends.
-protocol MemberCalls: AnyObject {
+package protocol MemberCalls: AnyObject {
     /// - Parameter completion: Gets nil if there is no answer within a second.
     func ask(_ node: MemberID, _ question: MemberQuestion, completion: @escaping (KVReply?) -> Void)
     func after(milliseconds: UInt64, _ body: @escaping () -> Void)

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVShipping
-internal import KVStateMachine
-internal import Raft
+package import KVShipping
+package import KVStateMachine
+package import Raft
 
 /// The services of a node that concern more than its own member: the cluster map, maintenance and regions.
-protocol NodeControl: AnyObject {
+package protocol NodeControl: AnyObject {
     /// True while a new or restored cluster has yet to create its groups, or to become a standby.
     var delaysServing: Bool { get }
     /// Why the node's replicas have not all caught up after its start.

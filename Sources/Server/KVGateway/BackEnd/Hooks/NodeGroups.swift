@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
-internal import Raft
+package import KVStateMachine
+package import Raft
 
 /// Extends `INFO`, `CONFIG`, `SAVE`, backups and changes of members from the directory to all groups of a sharded cluster.
-protocol NodeGroups: AnyObject {
+package protocol NodeGroups: AnyObject {
     /// nil unless the cluster is sharded.
     var map: ClusterMap? { get }
 
@@ -52,7 +52,7 @@ protocol NodeGroups: AnyObject {
 }
 
 /// One snapshot of each group. They stay readable for as long as this object exists.
-protocol GroupSnapshots: AnyObject {
+package protocol GroupSnapshots: AnyObject {
     /// - Parameter completion: Gets fewer bytes only at the end, and nil if the snapshot cannot be read.
     func read(
         _ range: Range<Int>, ofSnapshot position: Int, completion: @escaping ([UInt8]?) -> Void)

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
+package import KVStateMachine
 
 /// Decides when a request that was routed to this group may start: it checks sessions, locks and definitions.
 ///
 /// The commands of an unsharded cluster never wait for it.
-protocol ShardAdmission: AnyObject {
+package protocol ShardAdmission: AnyObject {
     /// False in the directory.
     var isDataGroup: Bool { get }
     /// True if there is no lock, and no request that waits for one.

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
-internal import Raft
+package import KVStateMachine
+package import Raft
 
 /// Follows the entries and the status of one replica, on behalf of the rest of a sharded cluster.
-protocol ShardObserver: AnyObject {
+package protocol ShardObserver: AnyObject {
     var group: GroupNumber { get }
     /// True if another node wants the keyspace events.
     var relaysKeyEvents: Bool { get }
@@ -22,7 +22,7 @@ protocol ShardObserver: AnyObject {
 }
 
 /// Copies the directory's subscriber counts into a data group's log.
-protocol SubscriberSource: AnyObject {
+package protocol SubscriberSource: AnyObject {
     /// The table of this node's member of the directory.
     var source: SubscriberTable { get }
 

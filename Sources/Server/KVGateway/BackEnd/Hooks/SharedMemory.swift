@@ -1,27 +1,36 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
-internal import Raft
+package import KVStateMachine
+package import Raft
 
 /// How full one node is.
-struct MemoryLevel: Equatable, Sendable {
-    let node: MemberID
-    let kind: MemoryKind
-    let limit: Int
-    let used: Int
+package struct MemoryLevel: Equatable, Sendable {
+    package let node: MemberID
+    package let kind: MemoryKind
+    package let limit: Int
+    package let used: Int
+
+    package init(node: MemberID, kind: MemoryKind, limit: Int, used: Int) {
+        self.node = node
+        self.kind = kind
+        self.limit = limit
+        self.used = used
+    }
 
     /// Negative above the limit.
-    var free: Int { limit - used }
+    package var free: Int { limit - used }
 
     /// What an eviction frees beyond the need, so that many writes share it.
-    var margin: Int { min(limit / (kind == .data ? 20 : 32), 1 << 20) }
+    package var margin: Int { min(limit / (kind == .data ? 20 : 32), 1 << 20) }
 
     /// What has to be evicted for a write; 0 if it fits with half of the margin to spare.
-    func shortage(for bytes: Int) -> Int { free - bytes >= margin / 2 ? 0 : bytes + margin - free }
+    package func shortage(for bytes: Int) -> Int {
+        free - bytes >= margin / 2 ? 0 : bytes + margin - free
+    }
 }
 
 /// The memory that a replica shares with the other replicas on its group's nodes.
-protocol SharedMemory: AnyObject {
+package protocol SharedMemory: AnyObject {
     var group: GroupNumber { get }
     /// The levels of the group's fullest nodes; nil if no node has such a limit.
     var data: MemoryLevel? { get }
@@ -36,7 +45,7 @@ protocol SharedMemory: AnyObject {
 }
 
 /// Has a node evict keys of any of its groups for one replica's writes.
-protocol SharedEviction: AnyObject {
+package protocol SharedEviction: AnyObject {
     /// True if writes have needed an eviction just now.
     var isBusy: Bool { get }
 

@@ -1,17 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// The reply to `CLUSTER INFO`, with or without sharding.
-struct ClusterInfo {
-    var isUp: Bool
+package struct ClusterInfo {
+    package var isUp: Bool
     /// The slots whose group cannot serve.
-    var failedSlots: Int = 0
-    var nodeCount: Int
-    var masterCount: Int = 1
-    var epoch: String
+    package var failedSlots: Int = 0
+    package var nodeCount: Int
+    package var masterCount: Int = 1
+    package var epoch: String
     /// The slot moves in progress in the cluster.
-    var moveCount: Int = 0
+    package var moveCount: Int = 0
 
-    func text(_ peers: PeerTraffic) -> String {
+    package init(
+        isUp: Bool, failedSlots: Int = 0, nodeCount: Int, masterCount: Int = 1, epoch: String,
+        moveCount: Int = 0
+    ) {
+        self.isUp = isUp
+        self.failedSlots = failedSlots
+        self.nodeCount = nodeCount
+        self.masterCount = masterCount
+        self.epoch = epoch
+        self.moveCount = moveCount
+    }
+
+    package func text(_ peers: PeerTraffic) -> String {
         var lines: InfoLines = InfoLines()
         lines.add("cluster_enabled", "1")
         lines.add("cluster_state", isUp ? "ok" : "fail")

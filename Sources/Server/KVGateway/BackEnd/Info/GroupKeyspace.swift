@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
+package import KVStateMachine
 internal import Raft
 
 /// The figures of `INFO keyspace`, for one store or added up. The names are part of the node protocol.
-struct GroupKeyspace: Codable {
+package struct GroupKeyspace: Codable {
     private struct Database: Codable {
         let number: Int
         let keys: Int
@@ -16,14 +16,14 @@ struct GroupKeyspace: Codable {
 
     private var databases: [Database] = []
     /// The number of hash slots and whole databases that the figures cover.
-    private(set) var coverage: Int = 0
+    package private(set) var coverage: Int = 0
 
     /// Health checks send `INFO`, so it marks the figures instead of failing.
-    static var incomplete: InfoLines.Fields { [("kvd_keyspace_incomplete", "1")] }
+    package static var incomplete: InfoLines.Fields { [("kvd_keyspace_incomplete", "1")] }
 
-    init() {}
+    package init() {}
 
-    init(of store: borrowing KVStore, at now: Int64) {
+    package init(of store: borrowing KVStore, at now: Int64) {
         for space in store.keyspace {
             databases.append(
                 Database(
@@ -34,16 +34,16 @@ struct GroupKeyspace: Codable {
         coverage = store.slots.map { Self.coverage(of: $0.group, $0.owners) } ?? 0
     }
 
-    static func coverage(of group: GroupNumber, _ owners: SlotOwners) -> Int {
+    package static func coverage(of group: GroupNumber, _ owners: SlotOwners) -> Int {
         owners.count(of: group) + owners.databases(of: group).count
     }
 
-    mutating func add(_ other: GroupKeyspace) {
+    package mutating func add(_ other: GroupKeyspace) {
         databases += other.databases
         coverage &+= other.coverage
     }
 
-    var infoLines: [(name: String, value: String)] {
+    package var infoLines: [(name: String, value: String)] {
         (0..<KVStore.databaseCount).compactMap { number in
             guard databases.contains(where: { $0.number == number }) else { return nil }
             func sum(_ field: (Database) -> Int) -> Int {

@@ -8,23 +8,25 @@ package struct MoveStatistics: Sendable {
     package var sentBytes: Int = 0
     package var completedCount: Int = 0
     package var abortedCount: Int = 0
+
+    package init() {}
 }
 
 /// What a local replica of a group has last said about itself.
 package struct GroupReport: Sendable {
     package let group: GroupNumber
     package var isServing: Bool = false
-    var indexes: IndexStatus = IndexStatus()
+    package var indexes: IndexStatus = IndexStatus()
     /// The node of the leader that the replica knows.
     package var leader: MemberID?
     package var status: NodeStatus?
     package var statistics: KVStore.Statistics = KVStore.Statistics()
     /// The clients that wait in a blocking command at this replica.
-    var blockedCount: Int = 0
-    var waits: WaitCounts = WaitCounts()
-    var upkeep: StoreUpkeep = StoreUpkeep()
+    package var blockedCount: Int = 0
+    package var waits: WaitCounts = WaitCounts()
+    package var upkeep: StoreUpkeep = StoreUpkeep()
     /// The group's copy of the users, and the version of its definitions.
-    var users: (table: UserTable, version: UInt64, era: UInt64) = (.empty, 0, 0)
+    package var users: (table: UserTable, version: UInt64, era: UInt64) = (.empty, 0, 0)
     /// What the group's back end has counted, such as keyspace hits and rounds of writes.
     package var requests: GatewayStatistics = GatewayStatistics()
     /// The bytes that this replica has sent for moves, and the moves that it has completed and aborted.
@@ -37,6 +39,8 @@ package struct GroupReport: Sendable {
     package var datasetLimit: Int?
     package var writeTimes: DurationHistogram = DurationHistogram()
     package var readTimes: DurationHistogram = DurationHistogram()
+
+    package init(group: GroupNumber) { self.group = group }
 }
 
 /// What one replica knows about its group's transactions across groups.

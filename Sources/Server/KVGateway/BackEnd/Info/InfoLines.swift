@@ -6,8 +6,8 @@ internal import Raft
 ///
 /// Some tools, such as collectd, take the first place where a name occurs. So a field comes before those whose names
 /// contain its name.
-struct InfoLines {
-    typealias Fields = [(name: String, value: String)]
+package struct InfoLines {
+    package typealias Fields = [(name: String, value: String)]
 
     private var writer: ByteWriter = ByteWriter()
 

@@ -20,7 +20,7 @@ enum InfoSection: String, CaseIterable {
 }
 
 /// The sections of `INFO` that a client asks for.
-struct InfoSections {
+package struct InfoSections {
     private var bits: UInt32 = 0
 
     /// Reads the arguments of `INFO`; none means the default sections.

@@ -7,7 +7,7 @@ internal import Raft
 /// The figures behind `INFO memory` and the subcommands of `MEMORY`, in bytes.
 ///
 /// As in Redis, `used_memory` is what `maxmemory` limits. In kvd that is only the data, so no part of it is overhead.
-struct MemoryReport {
+package struct MemoryReport {
     let store: KVStore.Statistics
     private let upkeep: StoreUpkeep
     private let used: Int
@@ -172,7 +172,7 @@ struct MemoryReport {
     }
 
     /// Formats a size as Redis does: `512B`, `1.50K`.
-    static func text(of bytes: Int) -> String {
+    package static func text(of bytes: Int) -> String {
         for (shift, unit) in [(40, "T"), (30, "G"), (20, "M"), (10, "K")] where bytes >> shift > 0 {
             return decimal(UInt64(bytes), over: 1 << shift, places: 2) + unit
         }

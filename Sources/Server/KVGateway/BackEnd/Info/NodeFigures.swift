@@ -44,7 +44,7 @@ extension MemberState {
 }
 
 /// What the blocked clients of one back end wait for.
-struct WaitCounts: Sendable {
+package struct WaitCounts: Sendable {
     /// The commands that have a timeout.
     var timeouts: Int = 0
     /// The keys that clients wait for, and those of them that a consumer group waits for.

@@ -16,7 +16,7 @@ package struct ReplicaCounters: Sendable {
 
     package init() {}
 
-    mutating func add(_ report: GroupReport) {
+    package mutating func add(_ report: GroupReport) {
         keyspaceHits &+= report.requests.keyspaceHits
         keyspaceMisses &+= report.requests.keyspaceMisses
         expiredKeys += report.statistics.expired

@@ -3,7 +3,7 @@
 internal import KVStateMachine
 
 /// Owns what the member has recorded about the commands of all front ends.
-final class Diagnostics {
+package final class Diagnostics {
     /// The counters of rare events for `INFO stats`.
     struct Counts {
         /// The commands that have entered the slow log.
@@ -19,7 +19,7 @@ final class Diagnostics {
     }
 
     var statistics = CommandStatistics()
-    var slowLog = SlowLog()
+    package var slowLog = SlowLog()
     var latency = LatencyMonitor()
     var counts: Counts = Counts()
     var trends: Trends

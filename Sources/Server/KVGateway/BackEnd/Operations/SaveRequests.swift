@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import KVStateMachine
-internal import Raft
+package import Raft
 
 /// Owns the `SAVE` and `BGSAVE` commands that wait for a snapshot, and the time of the last snapshot.
-final class SaveRequests {
+package final class SaveRequests {
     /// A command that waits for a snapshot that covers an entry.
     private struct Request {
         let index: LogIndex
@@ -42,7 +42,7 @@ final class SaveRequests {
 
     init(_ member: MemberState) { self.member = member }
 
-    var isWaiting: Bool { !requests.isEmpty }
+    package var isWaiting: Bool { !requests.isEmpty }
 
     /// The fields of `INFO persistence`.
     var infoLines: InfoLines {
@@ -116,7 +116,7 @@ final class SaveRequests {
     }
 
     /// Saves a snapshot that has every acknowledged write, and says whether that has succeeded.
-    func saveCurrent(_ completion: @escaping (Bool) -> Void) {
+    package func saveCurrent(_ completion: @escaping (Bool) -> Void) {
         member.node.read(NodeRead(consistency: .linearizable)) { [weak self] _, _ in
             self?.add(through: nil) { completion($0 != nil) }
             return true
@@ -126,7 +126,9 @@ final class SaveRequests {
     }
 
     /// Fails the waiting requests, because the replica has stopped.
-    func cancel() { for request in exchange(&requests, with: []) { request.completion?(nil) } }
+    package func cancel() {
+        for request in exchange(&requests, with: []) { request.completion?(nil) }
+    }
 
     private func finishNodeSave(_ ticket: Ticket?, failed: GroupNumber?) {
         nodeSaveCount -= 1
@@ -150,7 +152,7 @@ final class SaveRequests {
     }
 
     /// Keeps a snapshot readable although newer ones replace it.
-    func keep(_ index: LogIndex, until: @escaping () -> Int64) {
+    package func keep(_ index: LogIndex, until: @escaping () -> Int64) {
         kept = kept.suffix(2) + [(index, until)]
     }
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
+package import KVStateMachine
 
 /// Owns the entries of `SLOWLOG`, from all front ends.
-struct SlowLog {
+package struct SlowLog {
     /// A slow command with its id and its start in seconds of cluster time.
     private typealias Entry = (id: Int64, time: Int64, command: SlowCommand)
 
@@ -28,7 +28,7 @@ struct SlowLog {
     mutating func removeAll() { entries = [] }
 
     /// The reply to `SLOWLOG GET`.
-    func latest(_ count: Int) -> KVReply {
+    package func latest(_ count: Int) -> KVReply {
         .array(
             entries.suffix(count).reversed().map { id, time, command in
                 .array([

@@ -7,9 +7,9 @@ internal import Raft
 ///
 /// - A change is acknowledged when every member has applied it, or when the ``StateLease``s from before it have ended.
 /// - A member that has applied a change starts no write and answers no read until its front ends have checked them again.
-final class PermissionFence {
+package final class PermissionFence {
     /// nil if the process has no channels to other members.
-    weak var calls: (any MemberCalls)? { didSet { lease.isEnabled = calls != nil } }
+    package weak var calls: (any MemberCalls)? { didSet { lease.isEnabled = calls != nil } }
 
     private let member: MemberState
     private let clients: ClientTable

@@ -4,9 +4,9 @@ internal import KVStateMachine
 internal import Raft
 
 /// Owns the back end's state for one client's reads that bypass the log.
-struct ClientReads {
+package struct ClientReads {
     /// The number of unanswered reads. The client's writes wait for them.
-    var count = 0
+    package var count = 0
     /// Reads whose replies wait for free space in the output, in order. They are answered from a later state.
     var held: [HeldRead] = []
     /// Set while a long read runs, which precedes the held ones.

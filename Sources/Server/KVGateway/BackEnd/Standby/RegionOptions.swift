@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVShipping
+package import KVShipping
 package import KVStateMachine
 
 /// Connections to the client ports of another cluster. kvd and the simulator supply them.
@@ -16,11 +16,11 @@ package protocol RegionLinks: Sendable {
 }
 
 /// The channels of ``RegionLinks`` that no group uses.
-enum RegionChannel {
-    static var monitor: GroupNumber { .max }
-    static var check: GroupNumber { .max - 1 }
+package enum RegionChannel {
+    package static var monitor: GroupNumber { .max }
+    package static var check: GroupNumber { .max - 1 }
     /// Each former primary has one of these, so that a silent one delays no other.
-    static var notices: Range<GroupNumber> { .max - 1025..<check }
+    package static var notices: Range<GroupNumber> { .max - 1025..<check }
 }
 
 /// The settings with which a node follows another cluster.
@@ -47,7 +47,7 @@ package struct RegionOptions: Sendable {
     package init() {}
 
     /// The option comes first, because the peer's advertised addresses may not be reachable from here.
-    func addresses(of peer: RegionRecord.Peer) -> [String] {
+    package func addresses(of peer: RegionRecord.Peer) -> [String] {
         primaryAddresses + peer.addresses.filter { !primaryAddresses.contains($0) }
     }
 }

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
-internal import Raft
+package import KVStateMachine
+package import Raft
 
 /// Proposes changes to the group's ``SubscriberTable``, and tracks those in flight.
 ///
 /// It compares a goal with the table and keeps no list of changes. So the same code recovers from a lost proposal, a
 /// restart, a snapshot and a restored backup.
-final class SubscriberLog {
+package final class SubscriberLog {
     /// The table as of the last applied entry.
     var applied: SubscriberTable = SubscriberTable()
 
@@ -24,7 +24,7 @@ final class SubscriberLog {
         self.writes = writes
     }
 
-    var expected: SubscriberTable { proposed ?? applied }
+    package var expected: SubscriberTable { proposed ?? applied }
 
     var isBusy: Bool { pendingCount > 0 }
 
@@ -39,7 +39,9 @@ final class SubscriberLog {
     /// - Parameter completion: Gets true if the command was applied.
     /// - Returns: False if nothing was proposed.
     @discardableResult
-    func propose(_ goal: SubscriberCounts, of owner: MemberID, completion: @escaping (Bool) -> Void)
+    package func propose(
+        _ goal: SubscriberCounts, of owner: MemberID, completion: @escaping (Bool) -> Void
+    )
         -> Bool
     {
         var table: SubscriberTable = expected

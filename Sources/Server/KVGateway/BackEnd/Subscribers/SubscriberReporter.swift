@@ -7,10 +7,10 @@ internal import Raft
 ///
 /// A change of subscriptions is confirmed after its report, so that a following `PUBLISH` on any member counts it. Reports
 /// have a rate limit. Beyond it, changes are confirmed at once and reported together.
-final class SubscriberReporter {
-    let log: SubscriberLog
+package final class SubscriberReporter {
+    package let log: SubscriberLog
     /// Set in a data group, which copies the directory's counts instead of reporting its own.
-    var mirror: (any SubscriberSource)?
+    package var mirror: (any SubscriberSource)?
     /// When ``resume()`` has work, in milliseconds.
     private(set) var nextCheck: UInt64 = .max
 

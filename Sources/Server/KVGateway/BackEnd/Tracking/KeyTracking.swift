@@ -9,7 +9,7 @@ internal import Raft
 /// A read's keys enter the table when its request arrives, so before the read runs, however long it waits. A key can then
 /// be invalidated before its reply exists. The front end holds such an invalidation behind the reply
 /// (``ConnectionTracking``). So an invalidation may be unnecessary, but none is missed.
-final class KeyTracking {
+package final class KeyTracking {
     private let member: MemberState
     private let memory: ClientMemory
     private let clients: ClientTable
@@ -234,7 +234,7 @@ final class KeyTracking {
         tracker.invalidate(key)
     }
 
-    func flushAll() {
+    package func flushAll() {
         table = TrackingTable()
         for tracker in trackers.values.sorted(by: { $0.client.id < $1.client.id }) {
             send(.all, to: tracker)

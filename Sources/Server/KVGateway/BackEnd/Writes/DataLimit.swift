@@ -1,22 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
+package import KVStateMachine
 internal import Raft
 
 /// Owns this member's `--max-memory` and its limit on keys, keeps them recorded in the log, and tracks the limits of the other members.
 ///
 /// The smallest limit applies to the whole cluster, because every member holds all data.
-final class DataLimit {
+package final class DataLimit {
     /// This member's limit in bytes; nil for none.
-    var own: Int?
+    package var own: Int?
     /// This member's `--max-memory-policy`. Unlike the limit, it is not recorded in the log.
-    var policy: EvictionPolicy {
+    package var policy: EvictionPolicy {
         didSet { member.node.withStore { $0.recordReads(policy.usesRecency) } }
     }
 
-    var keys: KeyLimit
+    package var keys: KeyLimit
     /// Set in a sharded cluster, where the nodes' memory decides instead of the logged limits.
-    var shared: (any SharedMemory)?
+    package var shared: (any SharedMemory)?
 
     private let member: MemberState
     private let writes: WriteBatcher
@@ -47,7 +47,7 @@ final class DataLimit {
     }
 
     /// This member's own settings.
-    var settings: DatasetOptions {
+    package var settings: DatasetOptions {
         get {
             DatasetOptions(
                 maximumBytes: own, evictionPolicy: policy, maximumKeyBytes: keys.own,
@@ -62,7 +62,7 @@ final class DataLimit {
 
     /// The smallest setting of all members in bytes; nil if there is none.
     @inline(__always)
-    var configured: Int? { own.map { min($0, others ?? .max) } ?? others }
+    package var configured: Int? { own.map { min($0, others ?? .max) } ?? others }
 
     /// The limit on this member's data, as `INFO` reports it; nil if there is none.
     ///

@@ -6,11 +6,11 @@ internal import Raft
 /// Proposes evictions, and owns the one eviction command of this member that may be on its way through the log.
 ///
 /// The command enters the batch ahead of the write that needs the space, so the write usually does not wait for it.
-final class Evictor {
+package final class Evictor {
     /// True if the latest eviction was not committed, for example because there is no leader.
     private(set) var hasFailed = false
     /// Set in a sharded cluster, where the `NodeEvictor` chooses among the keys of all groups instead.
-    var requests: (any SharedEviction)?
+    package var requests: (any SharedEviction)?
 
     private let member: MemberState
     private let dataLimit: DataLimit

@@ -3,7 +3,7 @@
 /// Owns the limit on the memory of keys, which follows from `--resident-memory`, and decides which writes it allows.
 ///
 /// The smallest limit of all members applies, because every member holds all keys in memory.
-struct KeyLimit {
+package struct KeyLimit {
     enum Verdict {
         case admit
         /// The commands in flight may take the keys well beyond the limit.
@@ -27,7 +27,7 @@ struct KeyLimit {
 
     /// The cluster's limit in bytes; nil if there is none.
     @inline(__always)
-    var configured: Int? { own.map { min($0, others ?? .max) } ?? others }
+    package var configured: Int? { own.map { min($0, others ?? .max) } ?? others }
 
     /// What happens to a command that makes the data grow.
     /// - Parameter isEvicting: Whether an eviction is on its way through the log.

@@ -7,9 +7,9 @@ internal import Raft
 ///
 /// A command's reply is created when the log is applied, whether or not its client reads it. So the memory for the reply is
 /// estimated and reserved before the command is proposed.
-final class WriteAdmission {
+package final class WriteAdmission {
     /// nil unless the back end can serve slots.
-    var shard: (any ShardAdmission)?
+    package var shard: (any ShardAdmission)?
     private let member: MemberState
     private let memory: ClientMemory
     private let inFlight: InFlightLimit

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
+package import KVStateMachine
 internal import RESP
 internal import Raft
 
 /// Owns the back end's state for one client's commands in the log.
-struct ClientWrites {
+package struct ClientWrites {
     /// The number of commands whose outcome is not known yet, including reads that follow writes.
-    var count = 0
+    package var count = 0
     /// The number of those that reply with values.
     var valueReplies = 0
     /// The bytes of the longest command since the count was last zero.
@@ -20,7 +20,7 @@ struct ClientWrites {
 }
 
 /// Owns the commands on their way through the log: it gathers those of one iteration into a proposal, and reports their outcomes.
-final class WriteBatcher {
+package final class WriteBatcher {
     /// The resources that are reserved for a command until its outcome is known.
     struct Reservation {
         /// The expected size of its reply; 0 if the reply is always short.
@@ -41,7 +41,7 @@ final class WriteBatcher {
     var releaseGrowth: ((Int) -> Void)?
     var scripts = ScriptLimit()
     private(set) var progress: CommitProgress = CommitProgress()
-    var stamper: BatchStamper = BatchStamper()
+    package var stamper: BatchStamper = BatchStamper()
     /// Whether a small batch may wait for more commands; see ``GroupCommit``.
     var delaysSmallBatches = true
     /// The number of commands longer than ``GatewayOptions/assuredBytes`` that have no outcome yet.
@@ -243,7 +243,7 @@ final class WriteBatcher {
 
     /// Adds a command of the member itself.
     /// - Parameter completion: Gets the reply; nil if the command failed or its outcome is unknown.
-    func append(own command: KVCommand, completion: ((KVReply?) -> Void)? = nil) {
+    package func append(own command: KVCommand, completion: ((KVReply?) -> Void)? = nil) {
         stamp()
         append(unstamped: command, completion: completion)
     }
@@ -253,7 +253,7 @@ final class WriteBatcher {
         if let stamp = stamper.next() { append(unstamped: stamp, completion: nil) }
     }
 
-    func append(unstamped command: KVCommand, completion: ((KVReply?) -> Void)?) {
+    package func append(unstamped command: KVCommand, completion: ((KVReply?) -> Void)?) {
         batch.append(command)
         round.completions[round.commands.count] = completion
         round.commands.append(Pending(ticket: nil, command: Command()))

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
+package import KVStateMachine
 internal import RESP
 internal import Raft
 
@@ -71,7 +71,7 @@ enum BlockingCommands {
 extension BlockingRequest {
     /// - Parameter arguments: The command's arguments in their log format.
     /// - Returns: nil if the command never waits.
-    init?(_ command: CommandID, _ arguments: [UInt8]) throws(KVError) {
+    package init?(_ command: CommandID, _ arguments: [UInt8]) throws(KVError) {
         let result = unsafe arguments.withUnsafeBytes { arguments in
             Result { () throws(KVError) in try unsafe BlockingRequest(command, arguments) }
         }

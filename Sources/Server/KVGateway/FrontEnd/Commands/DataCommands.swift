@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
-internal import RESP
-internal import Raft
+package import KVStateMachine
+package import RESP
+package import Raft
 
 /// Validates and encodes the commands that read or write the store. It owns nothing.
-enum DataCommands {
+package enum DataCommands {
     /// Sends a command to the back end, or refuses it.
     @inline(__always)
-    static func send(
+    package static func send(
         _ id: CommandID, _ arguments: RequestArguments, on connection: Connection,
         as identity: CommandIdentity
     ) -> Step {
@@ -48,7 +48,7 @@ enum DataCommands {
     /// Appends a command in its log format.
     /// - Throws: The error for the client. The writer then ends in bytes that the caller has to remove.
     @inline(__always)
-    static func encode(
+    package static func encode(
         _ id: CommandID, _ arguments: RequestArguments, on connection: Connection,
         to writer: inout ByteWriter
     ) throws(KVError) -> LogCommand {

@@ -5,7 +5,7 @@ internal import RESP
 internal import SwiftRaftNumerics
 
 /// Validates the commands by which Sentinel and Cluster clients find a member. It owns nothing.
-enum DiscoveryCommands {
+package enum DiscoveryCommands {
     /// `SENTINEL MASTERS | MASTER | GET-MASTER-ADDR-BY-NAME | REPLICAS | SLAVES | SENTINELS | MYID`
     static func sentinel(_ arguments: RequestArguments, on connection: Connection) -> Step {
         connection.info.view.noteSentinelCommand()
@@ -56,7 +56,7 @@ enum DiscoveryCommands {
     }
 
     /// Its default connection name has the form `host(SE.Redis-v2.6.66)`.
-    static func isStackExchange(_ client: ClientInfo) -> Bool {
+    package static func isStackExchange(_ client: ClientInfo) -> Bool {
         client.libraryName.hasPrefix("SE.Redis")
             || client.name.split(separator: "(").last?.hasPrefix("SE.Redis-v") ?? false
     }

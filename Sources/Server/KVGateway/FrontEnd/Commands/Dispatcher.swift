@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import KVStateMachine
-internal import RESP
+package import RESP
 internal import Raft
 
 /// Checks that a connection may run a command now, and passes the command to its handler. It owns nothing.
@@ -234,10 +234,12 @@ enum Dispatcher {
 
 extension RequestArguments {
     /// The argument as an integer that is not negative.
-    func unsigned(at index: Int) -> UInt64? { integer(at: index).flatMap { UInt64(exactly: $0) } }
+    package func unsigned(at index: Int) -> UInt64? {
+        integer(at: index).flatMap { UInt64(exactly: $0) }
+    }
 
     /// The argument with its ASCII letters in lowercase. `String.lowercased()` would take longer than most commands.
-    func keyword(at index: Int) -> String {
+    package func keyword(at index: Int) -> String {
         let bytes: UnsafeRawBufferPointer = unsafe self[index]
         return unsafe String(unsafeUninitializedCapacity: bytes.count) { text in
             for offset in 0..<bytes.count {
@@ -249,7 +251,7 @@ extension RequestArguments {
     }
 
     /// Copies of the arguments from an index on.
-    func all(from start: Int) -> [[UInt8]] { (start..<count).map { bytes(at: $0) } }
+    package func all(from start: Int) -> [[UInt8]] { (start..<count).map { bytes(at: $0) } }
 }
 
 extension Connection {

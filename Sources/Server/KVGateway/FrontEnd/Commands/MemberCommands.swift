@@ -5,7 +5,7 @@ internal import RESP
 internal import Raft
 
 /// Validates the commands with which operators manage members, leadership and snapshots. It owns nothing.
-enum MemberCommands {
+package enum MemberCommands {
     /// `KV.MEMBER LIST | ADD address [LEARNER] | REMOVE id | PROMOTE id | DEMOTE id | MOVE id address | CANSTOP [id] | RELAY id …`
     static func member(_ arguments: RequestArguments, on connection: Connection) -> Step {
         let count = arguments.count
@@ -166,7 +166,7 @@ enum MemberCommands {
     }
 
     /// True for `HOST:PORT` with a plausible host.
-    static func isAddress(_ text: String) -> Bool {
+    package static func isAddress(_ text: String) -> Bool {
         guard text.utf8.count <= 255, let colon = text.lastIndex(of: ":"), colon > text.startIndex
         else { return false }
         var host = text[..<colon]

@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
-internal import RESP
+package import KVStateMachine
+package import RESP
 
 /// Handles the commands that change or list subscriptions, including `KV.WATCH`. It owns nothing.
 ///
 /// A change waits for all earlier replies, so that no message overtakes them, and later commands wait for the change.
 /// Further calls of the same command join the change until its batch is sent, and are confirmed with it.
-enum PubSubCommands {
+package enum PubSubCommands {
     /// `SUBSCRIBE channel [channel …]`, `PSUBSCRIBE pattern [pattern …]`, `SSUBSCRIBE channel [channel …]`
-    static func subscribe(to topic: Topic, _ arguments: RequestArguments, on connection: Connection)
+    package static func subscribe(
+        to topic: Topic, _ arguments: RequestArguments, on connection: Connection
+    )
         -> Step
     {
         let joins: Bool = connection.modes.subscriptionChange != nil
@@ -143,12 +145,13 @@ enum PubSubCommands {
 }
 
 /// Parses a revision of a sharded cluster, which lists a position for each group, as in `1:57,2:31.4-9c01f3`.
-enum ShardedRevision {
-    static func isValid(_ text: String) -> Bool {
+package enum ShardedRevision {
+    package static func isValid(_ text: String) -> Bool {
         text.split(separator: ",").allSatisfy { parse($0) != nil } && !text.isEmpty
     }
 
-    static func parse(_ text: Substring) -> (group: GroupNumber, position: ChangePosition)? {
+    package static func parse(_ text: Substring) -> (group: GroupNumber, position: ChangePosition)?
+    {
         let parts: [Substring] = text.split(separator: ":")
         guard parts.count == 2, let group = GroupNumber(parts[0]),
             let position = ChangePosition(String(parts[1]))

@@ -6,8 +6,8 @@ internal import RESP
 internal import Raft
 
 /// Validates `KV.REGION` and `KV.SHIP`.
-enum RegionCommands {
-    static var maximumAddresses: Int { 32 }
+package enum RegionCommands {
+    package static var maximumAddresses: Int { 32 }
 
     static func region(_ arguments: RequestArguments, on connection: Connection) -> Step {
         let word: String = arguments.string(at: 1).lowercased()
@@ -56,7 +56,7 @@ enum RegionCommands {
         return connection.ask(.region(.ship(request)))
     }
 
-    static func isClusterID(_ text: String) -> Bool {
+    package static func isClusterID(_ text: String) -> Bool {
         text.utf8.count == 32 && text.utf8.allSatisfy("0123456789abcdef".utf8.contains)
     }
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
+package import KVStateMachine
 internal import RESP
 internal import Raft
 
 /// Handles `MULTI`, `EXEC`, `WATCH` and `KV.REVISION` on a connection's ``ConnectionTransaction``. It owns nothing.
 ///
 /// The commands wait in the front end from `MULTI` on, and go into the log as one.
-enum TransactionCommands {
+package enum TransactionCommands {
     static func multi(on connection: Connection) -> Step {
         if connection.transaction.isQueuing { return connection.refuse(ErrorText.multiInMulti) }
         // The watched keys come first.
@@ -95,7 +95,8 @@ enum TransactionCommands {
     }
 
     /// Refuses a command before it has started. That aborts the transaction which it belongs to or would end.
-    static func reject(_ id: CommandID?, _ text: [UInt8], on connection: Connection) -> Step {
+    package static func reject(_ id: CommandID?, _ text: [UInt8], on connection: Connection) -> Step
+    {
         connection.calls.note(.rejected)
         if id?.kind == .transaction {
             end(on: connection)
@@ -105,7 +106,7 @@ enum TransactionCommands {
         return connection.refuse(text)
     }
 
-    static func reject(_ id: CommandID, _ text: String, on connection: Connection) -> Step {
+    package static func reject(_ id: CommandID, _ text: String, on connection: Connection) -> Step {
         reject(id, Array(text.utf8), on: connection)
     }
 
@@ -277,13 +278,13 @@ enum TransactionCommands {
     }
 
     /// Runs a command now, and keeps its reply for the reply to `EXEC`.
-    static func capture(on connection: Connection, _ run: () -> Step) -> Step {
+    package static func capture(on connection: Connection, _ run: () -> Step) -> Step {
         connection.transaction.isCapturingReply = true
         defer { connection.transaction.isCapturingReply = false }
         return run()
     }
 
-    static func end(on connection: Connection) {
+    package static func end(on connection: Connection) {
         connection.transaction.end()
         connection.updateUsage()
     }

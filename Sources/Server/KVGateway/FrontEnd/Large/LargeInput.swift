@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
+package import KVStateMachine
 internal import RESP
 internal import Raft
 
@@ -121,7 +121,7 @@ extension Connection {
 }
 
 extension LargeRequest {
-    var fingerprint: Fingerprint {
+    package var fingerprint: Fingerprint {
         unsafe withBytes {
             unsafe Fingerprint(UnsafeRawBufferPointer(rebasing: $0[LogCommand.headerBytes...]))
         }

@@ -5,9 +5,9 @@ internal import RESP
 internal import Raft
 
 /// What the ``CallObserver`` knows about a connection's current command.
-struct CallState {
+package struct CallState {
     /// What has happened to a command other than being sent to the store. A later case overrides an earlier one.
-    enum Event: Comparable {
+    package enum Event: Comparable {
         case none
         /// It has become an admin request.
         case asked
@@ -15,7 +15,7 @@ struct CallState {
     }
 
     /// The command's ``CallID/index``, optionally with ``CallStamp/untimed``.
-    var current: UInt16 = 0
+    package var current: UInt16 = 0
     /// True if the ``CallObserver`` has to see the command. It stays true while the member has monitors.
     var needsObserver = false
     /// True if the connection itself runs `MONITOR`.
@@ -25,7 +25,7 @@ struct CallState {
     fileprivate var event = Event.none
 
     @inline(__always)
-    mutating func note(_ event: Event) {
+    package mutating func note(_ event: Event) {
         self.event = max(self.event, event)
         needsObserver = true
     }

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import KVStateMachine
-internal import Raft
+package import Raft
 
 /// A command and the time at which it was parsed, in one word, so that a single comparison covers both.
-struct CallStamp: Equatable {
+package struct CallStamp: Equatable {
     /// Microseconds on the monotonic clock in the high 48 bits, then a flag, then a ``CallID``.
     fileprivate let bits: UInt64
 
@@ -21,7 +21,7 @@ struct CallStamp: Equatable {
 ///
 /// The start is the time of the event-loop iteration, and the end is read once for each reply batch. So consecutive replies
 /// often have the same command and duration. Such a *run* becomes one sample, at the cost of one comparison per reply.
-final class CommandMeter {
+package final class CommandMeter {
     /// See ``ObservationSettings/slowMicroseconds``.
     @safe @exclusivity(unchecked) var slowMicroseconds: Int64 = -1
 
@@ -40,7 +40,7 @@ final class CommandMeter {
 
     /// - Parameter call: The index of a ``CallID``, optionally with ``CallStamp/untimed``.
     @inline(__always)
-    func stamp(_ call: UInt16) -> CallStamp { CallStamp(bits: startBits | UInt64(call)) }
+    package func stamp(_ call: UInt16) -> CallStamp { CallStamp(bits: startBits | UInt64(call)) }
 
     /// The position in the ``RequestHistory`` of an offset in the payload that is being filled.
     @inline(__always)
@@ -55,7 +55,7 @@ final class CommandMeter {
     // MARK: Replies
 
     /// - Parameter now: nil to use the time of the iteration.
-    func beginReplies(at now: MonotonicTime?) {
+    package func beginReplies(at now: MonotonicTime?) {
         endBits = now.map { ($0.nanoseconds / 1000) << 16 } ?? startBits
     }
 
@@ -69,7 +69,7 @@ final class CommandMeter {
     }
 
     /// Adds the current run to the report. Call it after the last reply of a batch.
-    func endRun() {
+    package func endRun() {
         guard runCount > 0 else { return }
         report.samples.append(
             CommandReport.Sample(

@@ -4,14 +4,14 @@
 ///
 /// Whether a command is slow is known only when its reply arrives. One copy per batch is much cheaper than keeping each
 /// command's arguments until then. A position counts the bytes of all payloads, and wraps around.
-struct RequestHistory {
+package struct RequestHistory {
     /// The position of the payload that is being filled.
     private(set) var end: UInt32 = 0
     private var newer: (start: UInt32, bytes: [UInt8]) = (0, [])
     private var older: (start: UInt32, bytes: [UInt8]) = (0, [])
 
     /// Longer requests are summarized when they are sent, so they need not be copied.
-    static var longestRequest: Int { 16 << 10 }
+    package static var longestRequest: Int { 16 << 10 }
     private static var generationBytes: Int { 256 << 10 }
 
     mutating func append(_ payload: [UInt8], requestCount: Int) {

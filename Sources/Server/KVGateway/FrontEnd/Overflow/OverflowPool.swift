@@ -5,7 +5,7 @@ internal import Synchronization
 /// Counts what all front ends buffer for clients that write without reading.
 ///
 /// The counts are atomic, because a front end can read from a socket much faster than a busy back end answers reports.
-final class OverflowPool: Sendable {
+package final class OverflowPool: Sendable {
     /// About three quarters of ``ClientMemory/limit``, which counts these replies too. The rest stays free for other clients.
     private let replyLimit: Int
     /// The half of the budget that ``ClientMemory`` does not grant in order of arrival.
@@ -22,7 +22,7 @@ final class OverflowPool: Sendable {
         let hasOverdue: Atomic<Bool> = Atomic(false)
     }
 
-    init(_ options: GatewayOptions, frontEnds: Int) {
+    package init(_ options: GatewayOptions, frontEnds: Int) {
         // A connection's usual bound on unsent replies comes on top of what is excused.
         replyLimit = max(
             options.clientMemory / 16, options.clientMemory / 8 * 3 - options.maximumOutputBytes)

@@ -18,7 +18,7 @@ extension Connection {
         notify(.tracking(.stopped))
     }
 
-    func receive(_ event: TrackingEvent) {
+    package func receive(_ event: TrackingEvent) {
         let writer = ReplyWriter(version: version)
         switch event {
         case .invalidate(let invalidation): modes.tracking?.receive(invalidation, on: self)

@@ -6,7 +6,7 @@ internal import Raft
 
 /// Owns the front end's state for one connection with tracking on. It reports the connection's reads to the back end, and
 /// keeps each invalidation behind the replies that it may concern.
-final class ConnectionTracking {
+package final class ConnectionTracking {
     var settings: TrackingSettings
     /// True if `CLIENT CACHING` applies to the next command or transaction.
     var hasCachingChoice = false
