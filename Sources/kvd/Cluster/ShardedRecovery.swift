@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVArchive
-import KVServer
+import KVControl
 import KVStateMachine
 import Raft
 import SwiftRaftPlatform

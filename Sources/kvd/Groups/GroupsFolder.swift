@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVServer
+import KVControl
+import KVRouting
 import Raft
 import SwiftRaftPlatform
 

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVArchive
-import KVServer
+import KVControl
+import KVGateway
+import KVRouting
 import KVStateMachine
 import Raft
 import RaftTransport

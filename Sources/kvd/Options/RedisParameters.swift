@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVServer
+import KVGateway
 import Raft
 
 /// Reads the settings that have the names and values of `CONFIG SET`.

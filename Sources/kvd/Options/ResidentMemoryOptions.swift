@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVServer
+import KVGateway
 import Raft
 
 /// `--resident-memory` and `--value-cache`, and the sizes of the buffers that follow from them.

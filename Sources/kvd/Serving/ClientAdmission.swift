@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVServer
+import KVGateway
 import SwiftRaftPlatform
 
 /// Decides when a starting member accepts Redis clients. Confined to the loop.

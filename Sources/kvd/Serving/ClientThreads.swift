@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVServer
+import KVControl
+import KVGateway
 import SwiftRaftPlatform
 
 /// Owns the event loops that serve client connections, and assigns new connections to them in rotation.

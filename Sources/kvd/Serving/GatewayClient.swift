@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVServer
+import KVGateway
 
 /// The other end of a front end's connection: a Redis client's socket, or an HTTP session.
 ///

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVServer
+import KVGateway
 import KVStateMachine
 import KVWeb
 import SwiftRaftPlatform

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVServer
+import KVGateway
 import SwiftRaftPlatform
 
 /// The second client port. It serves every command, but there only the leader reports the master role.

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVArchive
-import KVServer
+import KVControl
+import KVGateway
 import KVStateMachine
 import KVWeb
 import Raft

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVServer
+import KVGateway
 import SwiftRaftPlatform
 
 /// The queues between the apply thread and the I/O threads. A batch causes at most one wake-up.

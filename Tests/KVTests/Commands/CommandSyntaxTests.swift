@@ -4,7 +4,7 @@ import KVStateMachine
 import RESP
 import Testing
 
-@testable import KVServer
+@testable import KVGateway
 
 @Suite struct `The syntax in the command table` {
     private func leastCount(_ parts: [CommandSyntax.Part]) -> Int {

@@ -3,7 +3,7 @@
 import SwiftRaftRDB
 import Testing
 
-@testable import KVServer
+@testable import KVGateway
 @testable import KVStateMachine
 @testable import Raft
 

@@ -4,7 +4,7 @@ import Fuzzing
 import RESP
 import Testing
 
-@testable import KVServer
+@testable import KVGateway
 @testable import KVStateMachine
 
 @Suite struct `Long answers` {

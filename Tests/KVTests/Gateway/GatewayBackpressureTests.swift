@@ -3,7 +3,7 @@
 import Fuzzing
 import Testing
 
-@testable import KVServer
+@testable import KVGateway
 @testable import Raft
 
 @Suite struct `What a gateway holds is bounded` {

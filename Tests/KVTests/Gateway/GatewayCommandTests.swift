@@ -2,7 +2,7 @@
 
 import Testing
 
-@testable import KVServer
+@testable import KVGateway
 @testable import Raft
 
 /// Texts as Redis 7.0.15 gives them, compared with the real one when they were written down.

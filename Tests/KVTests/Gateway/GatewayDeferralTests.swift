@@ -2,7 +2,7 @@
 
 import Testing
 
-@testable import KVServer
+@testable import KVGateway
 
 @Suite struct `Requests that wait in the back end` {
 

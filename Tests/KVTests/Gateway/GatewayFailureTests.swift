@@ -2,7 +2,7 @@
 
 import Testing
 
-@testable import KVServer
+@testable import KVGateway
 @testable import Raft
 
 /// What a client learns when something did not work: above all, whether its command was executed.

@@ -3,7 +3,7 @@
 import KVStateMachine
 import Testing
 
-@testable import KVServer
+@testable import KVGateway
 @testable import Raft
 
 extension GatewayHarness.Client {

@@ -5,7 +5,7 @@ import KVStateMachine
 import RESP
 import Testing
 
-@testable import KVServer
+@testable import KVGateway
 @testable import Raft
 
 @Suite struct `KV.WATCH` {

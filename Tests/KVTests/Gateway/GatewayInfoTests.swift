@@ -4,7 +4,7 @@ import Fuzzing
 import KVStateMachine
 import Testing
 
-@testable import KVServer
+@testable import KVGateway
 @testable import Raft
 
 @Suite struct `What a gateway tells of itself` {

@@ -2,7 +2,7 @@
 
 import Testing
 
-@testable import KVServer
+@testable import KVGateway
 @testable import KVStateMachine
 
 /// `Tests/Process/compatibility/command_table.py` compares every command with a real Redis.

@@ -4,7 +4,8 @@ import RESP
 import Raft
 import Testing
 
-@testable import KVServer
+@testable import KVGateway
+@testable import KVRouting
 @testable import KVStateMachine
 
 /// The sizes are scaled down: a command is large from 3,000 bytes on, and a value from 1,000.

@@ -2,7 +2,7 @@
 
 import Testing
 
-@testable import KVServer
+@testable import KVGateway
 @testable import Raft
 
 @Suite struct `Clients share one budget of memory` {

@@ -4,7 +4,7 @@ import SwiftRaftSupport
 import Synchronization
 import Testing
 
-@testable import KVServer
+@testable import KVGateway
 
 @Suite struct `A client that writes before it reads` {
     /// A gateway with small limits per connection, the keys `short` and `long`, and a log.

@@ -3,7 +3,7 @@
 import KVStateMachine
 import Testing
 
-@testable import KVServer
+@testable import KVGateway
 @testable import Raft
 
 @Suite struct `A member that may have missed a change of users` {

@@ -3,7 +3,7 @@
 import Raft
 import Testing
 
-@testable import KVServer
+@testable import KVGateway
 
 @Suite struct `KV.REVISION` {
     let harness = GatewayHarness()

@@ -4,7 +4,7 @@ import SwiftRaftLua
 import SwiftRaftSearch
 import Testing
 
-@testable import KVServer
+@testable import KVGateway
 @testable import KVStateMachine
 @testable import Raft
 

@@ -2,7 +2,7 @@
 
 import Testing
 
-@testable import KVServer
+@testable import KVGateway
 @testable import Raft
 
 /// Member 1 of three, whose leader and whose view of the others' health a test controls.

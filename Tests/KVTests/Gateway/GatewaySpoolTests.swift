@@ -4,7 +4,7 @@ import Raft
 import RaftSimulation
 import Testing
 
-@testable import KVServer
+@testable import KVGateway
 
 struct `Long replies under --resident-memory` {
     private let disk = SimulatedDisk()

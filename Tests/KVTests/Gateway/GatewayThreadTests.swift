@@ -4,7 +4,7 @@ import KVStateMachine
 import RESP
 import Testing
 
-@testable import KVServer
+@testable import KVGateway
 @testable import Raft
 
 @Suite struct `Front ends on several threads` {

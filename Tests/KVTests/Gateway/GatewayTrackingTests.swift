@@ -3,7 +3,7 @@
 import KVStateMachine
 import Testing
 
-@testable import KVServer
+@testable import KVGateway
 @testable import Raft
 
 /// The RESP3 message that invalidates keys, as ``GatewayHarness/Client/answer`` shows it.

@@ -2,7 +2,7 @@
 
 import Testing
 
-@testable import KVServer
+@testable import KVGateway
 
 @Suite struct IdleBackoffTests {
     @Test func `an idle task slows down, and runs in the first period after a change`() {

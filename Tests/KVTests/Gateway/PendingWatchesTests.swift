@@ -2,7 +2,7 @@
 
 import Testing
 
-@testable import KVServer
+@testable import KVGateway
 
 @Suite struct `Pending watches` {
     @Test(arguments: [0, UInt32.max - 4])

@@ -3,7 +3,7 @@
 import Fuzzing
 import Testing
 
-@testable import KVServer
+@testable import KVGateway
 @testable import Raft
 
 @Suite struct `Events of commands that share an entry` {

@@ -4,7 +4,9 @@ import KVStateMachine
 import Raft
 import Testing
 
-@testable import KVServer
+@testable import KVControl
+@testable import KVGateway
+@testable import KVRouting
 
 @Suite("Whether a node may stop")
 struct StopRulesTests {

@@ -3,7 +3,7 @@
 import Raft
 import Testing
 
-@testable import KVServer
+@testable import KVGateway
 @testable import kvd
 
 @Suite struct `The lines of the audit log` {

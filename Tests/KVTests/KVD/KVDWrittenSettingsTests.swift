@@ -4,7 +4,7 @@ import Raft
 import SwiftRaftPlatform
 import Testing
 
-@testable import KVServer
+@testable import KVGateway
 @testable import kvd
 
 @Suite struct `Settings as people write them` {

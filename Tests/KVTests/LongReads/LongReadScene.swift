@@ -3,7 +3,7 @@
 import KVStateMachine
 import Testing
 
-@testable import KVServer
+@testable import KVGateway
 @testable import Raft
 
 /// A gateway with such short slices that reads of a hundred elements are long.

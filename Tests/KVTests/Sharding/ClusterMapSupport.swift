@@ -3,7 +3,8 @@
 import Raft
 import Testing
 
-@testable import KVServer
+@testable import KVControl
+@testable import KVGateway
 @testable import KVStateMachine
 
 func nodeID(_ number: Int) -> MemberID {

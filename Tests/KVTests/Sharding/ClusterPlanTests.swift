@@ -3,7 +3,8 @@
 import Raft
 import Testing
 
-@testable import KVServer
+@testable import KVControl
+@testable import KVGateway
 @testable import KVStateMachine
 
 @Suite struct `Changes of the cluster map` {

@@ -4,7 +4,8 @@ import Fuzzing
 import Raft
 import Testing
 
-@testable import KVServer
+@testable import KVControl
+@testable import KVGateway
 @testable import KVStateMachine
 
 @Suite struct `The repair of a lost group` {

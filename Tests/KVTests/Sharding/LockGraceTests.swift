@@ -3,7 +3,8 @@
 import KVStateMachine
 import Testing
 
-@testable import KVServer
+@testable import KVGateway
+@testable import KVRouting
 
 @Suite struct LockGraceTests {
     private func attempt(_ number: UInt64, of frontEnd: UInt64 = 7) -> TransactionID {

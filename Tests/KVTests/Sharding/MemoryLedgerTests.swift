@@ -2,7 +2,8 @@
 
 import Testing
 
-@testable import KVServer
+@testable import KVGateway
+@testable import KVRouting
 @testable import KVStateMachine
 @testable import Raft
 

@@ -4,7 +4,8 @@ import Fuzzing
 import Raft
 import Testing
 
-@testable import KVServer
+@testable import KVGateway
+@testable import KVRouting
 
 /// Two channels and a network between them, in virtual milliseconds.
 private struct ChannelPair {

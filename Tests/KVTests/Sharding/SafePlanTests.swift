@@ -3,7 +3,9 @@
 import Raft
 import Testing
 
-@testable import KVServer
+@testable import KVControl
+@testable import KVGateway
+@testable import KVRouting
 @testable import KVStateMachine
 
 @Suite struct `The directory of an initial member` {

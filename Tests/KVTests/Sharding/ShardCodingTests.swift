@@ -5,7 +5,8 @@ import RESP
 import Raft
 import Testing
 
-@testable import KVServer
+@testable import KVGateway
+@testable import KVRouting
 @testable import KVStateMachine
 
 private let tokens: [[UInt8]] = [

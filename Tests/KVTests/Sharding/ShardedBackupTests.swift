@@ -3,7 +3,8 @@
 import Raft
 import Testing
 
-@testable import KVServer
+@testable import KVControl
+@testable import KVGateway
 @testable import KVStateMachine
 
 /// A move of some slots from group 1 to group 2, with the records of both groups at each stage.

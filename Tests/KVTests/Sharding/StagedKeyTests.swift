@@ -2,7 +2,9 @@
 
 import Testing
 
-@testable import KVServer
+@testable import KVControl
+@testable import KVGateway
+@testable import KVRouting
 @testable import KVStateMachine
 @testable import Raft
 

@@ -3,7 +3,8 @@
 import Raft
 import Testing
 
-@testable import KVServer
+@testable import KVControl
+@testable import KVGateway
 @testable import KVStateMachine
 
 /// A standby has its groups on three of five nodes, and its primary adds a group.

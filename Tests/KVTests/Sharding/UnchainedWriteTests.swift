@@ -3,7 +3,8 @@
 import KVStateMachine
 import Testing
 
-@testable import KVServer
+@testable import KVGateway
+@testable import KVRouting
 @testable import Raft
 
 @Suite struct UnchainedWriteTests {

@@ -2,7 +2,8 @@
 
 import Testing
 
-@testable import KVServer
+@testable import KVControl
+@testable import KVGateway
 @testable import KVStateMachine
 @testable import Raft
 

@@ -4,7 +4,8 @@ import KVStateMachine
 import Raft
 import Testing
 
-@testable import KVServer
+@testable import KVControl
+@testable import KVGateway
 
 @Suite("The order of keyspace events across moves")
 final class KeyEventOrderTests {

@@ -3,7 +3,7 @@
 import RESP
 import Testing
 
-@testable import KVServer
+@testable import KVGateway
 @testable import Raft
 
 @Suite struct `Reply queue` {

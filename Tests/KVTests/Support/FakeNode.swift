@@ -2,7 +2,7 @@
 
 import KVStateMachine
 
-@testable import KVServer
+@testable import KVGateway
 @testable import Raft
 
 /// A node that only records what it is asked, so that a test decides when and how each call ends.

@@ -2,7 +2,8 @@
 
 import KVStateMachine
 
-@testable import KVServer
+@testable import KVControl
+@testable import KVGateway
 @testable import Raft
 
 /// The shipped gateway between clients that a test plays and a ``FakeNode``.

@@ -7,7 +7,7 @@ import Raft
 import RaftSimulation
 import Testing
 
-@testable import KVServer
+@testable import KVGateway
 @testable import KVSimulation
 
 /// Pipelines over two groups that meet a fault.

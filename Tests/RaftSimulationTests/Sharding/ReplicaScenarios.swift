@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Fuzzing
-import KVServer
+import KVGateway
 import KVStateMachine
 import Raft
 import RaftSimulation

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVServer
+import KVGateway
 import Raft
 
 /// Owns the batches on their way between a back end and its front ends, which arrive in order after random delays.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVServer
+import KVGateway
 import Raft
 
 /// Decides when the front end of one I/O thread runs: some time after something has woken it, and never otherwise.

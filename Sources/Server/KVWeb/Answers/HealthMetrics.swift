@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVServer
+import KVGateway
 import Raft
 
 /// Writes the metrics of degraded members, missing links, split clusters and incomplete indexes.

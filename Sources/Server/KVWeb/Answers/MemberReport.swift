@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import KVServer
+package import KVGateway
 package import KVShipping
 package import KVStateMachine
 package import Raft

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import KVServer
+package import KVGateway
+package import KVRouting
 internal import KVStateMachine
 internal import Raft
 internal import SwiftRaftJSON

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import KVServer
+package import KVControl
+package import KVGateway
 internal import KVStateMachine
 internal import Raft
 internal import SwiftRaftHTTP

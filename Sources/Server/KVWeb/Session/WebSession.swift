@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import KVServer
+package import KVGateway
 internal import RESP
 internal import SwiftRaftHTTP
 

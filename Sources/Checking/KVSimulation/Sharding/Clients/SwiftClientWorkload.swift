@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import KVClient
-internal import KVServer
+internal import KVGateway
 internal import RESP
 internal import Raft
 internal import RaftSimulation

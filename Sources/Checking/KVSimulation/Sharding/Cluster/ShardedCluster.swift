@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVServer
+internal import KVControl
+internal import KVGateway
+internal import KVRouting
 internal import KVStateMachine
 internal import Raft
 internal import RaftSimulation

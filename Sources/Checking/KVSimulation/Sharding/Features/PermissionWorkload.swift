@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVServer
+internal import KVGateway
 internal import RESP
 internal import Raft
 
