@@ -2,6 +2,7 @@
 
 import KVArchive
 import KVControl
+import KVRouting
 import KVStateMachine
 import Raft
 import SwiftRaftPlatform

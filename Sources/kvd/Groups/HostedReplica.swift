@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVControl
+import KVRouting
 import KVStateMachine
 import Raft
 import SwiftRaftPlatform

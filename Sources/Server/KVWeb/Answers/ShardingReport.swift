@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import KVControl
 package import KVGateway
 package import KVRouting
 internal import KVStateMachine

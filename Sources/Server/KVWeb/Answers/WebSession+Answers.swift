@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import KVControl
-package import KVGateway
+internal import KVGateway
 internal import KVStateMachine
 internal import Raft
 internal import SwiftRaftHTTP

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import KVControl
+internal import KVGateway
 internal import KVRouting
 internal import KVStateMachine
 internal import RESP

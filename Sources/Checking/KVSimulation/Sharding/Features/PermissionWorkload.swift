@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import KVControl
 internal import KVGateway
+internal import KVRouting
 internal import RESP
 internal import Raft
 
