@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVClient
-import RESP
 import SwiftRaftPlatform
 
 /// `kvcli debug bundle`: one text with all that helps somebody else to understand a cluster, and no data of its users.

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVClient
-import RESP
 import SwiftRaftPlatform
 
 /// Commands read one after the other: from a terminal with an editor and a history, from a pipe without a word.

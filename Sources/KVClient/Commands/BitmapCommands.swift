@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import RESP
-
 extension KV {
     /// How `bitop` combines bitmaps.
     public enum BitOperation: String, Sendable {

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import RESP
-
 extension KV {
     /// Sets fields of a hash, and returns how many of them are new.
     public static func hset(_ key: some StoredBytes, fields: [String: any Encodable]) -> Command<

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import RESP
-
 extension KV {
     /// Adds elements to a HyperLogLog, and returns whether its estimate may have changed.
     public static func pfadd(_ key: some StoredBytes, elements: [any Encodable]) -> Command<Bool> {

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import RESP
-
 extension KV {
     /// The data type of a key.
     public enum KeyType: String, Sendable {

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import RESP
-
 extension KV {
     /// Runs a Lua script, and returns its result; nil for Lua's `nil` and `false`.
     ///

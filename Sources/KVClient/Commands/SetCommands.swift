@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import RESP
-
 extension KV {
     /// Adds members to a set, and returns how many of them are new.
     public static func sadd(_ key: some StoredBytes, members: [any Encodable]) -> Command<Int> {

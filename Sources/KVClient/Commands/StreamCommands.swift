@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import RESP
-
 extension KV {
     /// Adds an entry, and returns its ID. Without `id`, the server chooses the ID.
     public static func xadd(

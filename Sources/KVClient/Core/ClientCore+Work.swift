@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import RESP
-
 // What happens when: which call goes to which lane, when a lane connects and where, and all that time brings.
 extension ClientCore {
     /// How many calls a connection has before another one is opened beside it.

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import RESP
-
 /// What a client knows about sharding.
 ///
 /// Every connection starts with `KV.FORWARD`, so any node serves any command. The slots therefore

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import RESP
-
 extension KV {
     /// Events that the server pushes. The subscription moves to another member if its member fails.
     ///

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
-
 /// The internal commands that members log for a client's `ACL SETUSER` and `ACL DELUSER`.
 enum UserCommands: CommandFamily {
     static let all: [CommandSpec] = [

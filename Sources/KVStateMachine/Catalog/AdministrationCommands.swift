@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
-
 extension CommandSpec {
     /// The gateway's commands about the member and its cluster.
     static let administration: [CommandSpec] = [

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
-
 /// A command that a member's gateway answers itself. It never reaches the store.
 package enum GatewayCommand: Equatable, Sendable {
     // Exactly-once writes.

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
-
 @available(*, deprecated, message: "call answer(_:) with GET or PTTL")
 extension KVStore {
     /// Calls `body` with the string value of a key in database 0, or with nil. The bytes must not leave the closure.

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
-
 /// Records when this member last read or wrote each key, for `OBJECT IDLETIME`. It is not replicated state.
 ///
 /// Entries have no space for a timestamp, so the times are in a table that is indexed by the key's hash. Keys that share a

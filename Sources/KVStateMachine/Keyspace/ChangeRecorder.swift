@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
-
 /// Turns the writes of the ``WriteHook`` into the ``Change`` records that watchers, notifications and tracking read.
 ///
 /// A command may write a key many times, and yields one record for it. Watchers resume by the number of a record within its

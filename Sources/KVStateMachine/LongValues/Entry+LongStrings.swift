@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
-
 /// Entries that hold a long string: see ``LongValues/threshold``.
 ///
 /// The string's length follows the key in 4 bytes. Its array is in the last 8 bytes of the entry, or in the block of the

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
 internal import SwiftRaftLua
 
 /// A running script. It can pause between slices, and executes the commands that the script calls.

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
-internal import SwiftRaftDocuments
 internal import SwiftRaftSearch
 
 /// Answers `FT.SEARCH`, `FT.AGGREGATE` or `FT.INFO` in slices. It first brings the index up to date.

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
-
 // Reads that bypass the log. The reads that must not wait for the disk are in `ColdReads`.
 extension KVStore {
     /// Answers a command that reads, as of ``clusterTime``.

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
-
 /// What a command has left to do in its database, if its cost depends on the data. It runs in slices.
 package protocol LongWork {
     /// Executes one slice.

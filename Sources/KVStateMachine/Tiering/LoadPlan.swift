@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
-
 /// How to find out which values a command will use, before it runs.
 ///
 /// Most reads are simply run during a probe. A write cannot be, so its plan looks up what the write will look up. A plan that

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Raft
-import SwiftRaftNumerics
 
 /// The keys that a command or a `MULTI` block uses, for routing and for locks.
 package struct CommandKeys {

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Raft
-
 /// The commands that a coordinator sends to the groups of a transaction.
 package enum CrossGroupCommands: CommandFamily {
     package static var fenceNumber: UInt16 { 653 }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Raft
-import SwiftRaftNumerics
 
 /// Runs the home's commands in slices, and then records the decision.
 struct DecisionWork: StoreWork {

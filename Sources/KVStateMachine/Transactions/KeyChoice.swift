@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Raft
-
 /// A pop or a stream read over several keys. Across groups, a read first finds out which keys exist.
 ///
 /// The command then runs on single keys, on the condition that the same keys still exist. So no collection has to be

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Raft
-import SwiftRaftNumerics
 
 /// Applies the steps of transactions across groups. It has no state of its own.
 struct StepApplier {

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Raft
-import SwiftRaftNumerics
-
 /// Divides a client's command among the groups of its keys, and makes the steps of one attempt.
 ///
 /// A command runs in the group that has its keys. Scripts, and commands that combine keys of several groups, run in the home.

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Raft
-
 /// Runs one group's part of a transaction and undoes it, to find out before the decision whether it meets a limit of kvd.
 ///
 /// The real run has the same keys and the same time, and the limits that depend on anything else are lifted for it. So it

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Raft
-import SwiftRaftNumerics
 
 /// Owns the copies on which the home runs a transaction that has scripts, or that needs values of other groups.
 ///

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
-
 /// The state before the first write of a script or transaction, to which the store can return. There is at most one.
 struct Savepoint {
     private enum Phase {

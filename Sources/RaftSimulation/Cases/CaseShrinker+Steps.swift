@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Raft
-internal import SwiftRaftJSON
 
 // The steps that shrink a failing simulation case. Each tries to remove or simplify one kind of thing in the case.
 extension CaseShrinker {

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
-
 /// Minimizes a failing case: fewer faults, members, clients and calls, a shorter run, and more default settings.
 ///
 /// A candidate is accepted if it violates the same property. The search budget is counted in simulated events instead

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
-
 // The `replay` subcommand, which repeats one run, optionally with a trace or a timeline.
 extension SimulationCommand where Machine: ~Copyable {
     func replay(_ arguments: CommandArguments) throws(UsageError) -> Int32 {

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
 internal import SwiftRaftPlatform
 
 // The `shrink` subcommand, which minimizes a failing case.

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
-
 /// A map of a member's files that shows where damage must be detected, and where it is harmless.
 ///
 /// The map is built from the disk's own record of writes and syncs, never from the log's metadata. So a log that

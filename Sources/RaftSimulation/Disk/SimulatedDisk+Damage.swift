@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
-
 // Silent corruption of stored data, and access to the durable contents of files.
 extension SimulatedDisk {
     /// Returns the contents of a file that are certain to survive a power failure now.

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Raft
-internal import RaftTransport
 
 // The kernel and wire side of connections, which is independent of the protocol that runs on them.
 extension SimulatedNetwork {

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
 internal import RaftTransport
 
 /// The bytes of one direction of a connection, from the sender's queue until the receiver consumes them.

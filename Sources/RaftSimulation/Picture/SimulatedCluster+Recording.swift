@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
-
 extension SimulatedCluster where Machine: ~Copyable {
     /// Starts recording the run's events for an HTML timeline, discarding any earlier recording.
     ///

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVArchive
-import KVStateMachine
 import Raft
 import SwiftRaftJSON
 import SwiftRaftPlatform

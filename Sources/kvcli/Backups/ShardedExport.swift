@@ -2,7 +2,6 @@
 
 import KVArchive
 import KVStateMachine
-import Raft
 import SwiftRaftPlatform
 import SwiftRaftTransfer
 

@@ -5,7 +5,6 @@ import KVControl
 import KVRouting
 import KVStateMachine
 import Raft
-import SwiftRaftPlatform
 
 /// Creates the first data directory of a group that replaces a lost one. Confined to the thread for files.
 final class RepairFiles: @unchecked Sendable {

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVGateway
-import KVStateMachine
 import Raft
-import SwiftRaftPlatform
 
 /// Settings that were read again while a member runs.
 struct SettingsChange {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Raft
-import RaftTransport
 import SwiftRaftPlatform
 
 /// Logs what a member is doing while it cannot serve: loading its data, catching up, or waiting for a majority.

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import SwiftRaftPlatform
-
 /// Where the credentials come from. No source runs a program or asks an instance metadata service.
 enum CredentialSource: CustomStringConvertible {
     case environment(S3Credentials)

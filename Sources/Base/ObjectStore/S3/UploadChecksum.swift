@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import SwiftRaftHTTPClient
 internal import SwiftRaftSupport
 
 /// Chooses the checksum of a store's uploads. S3 requires one for batch deletes, and under Object Lock.

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import RESP
 import Raft
 
 /// Owns the history of the shared lists and sorted sets, and checks where their elements went.

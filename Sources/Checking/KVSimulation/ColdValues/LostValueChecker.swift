@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import KVStateMachine
-internal import Raft
 internal import RaftSimulation
 
 /// Checks that a server says "there is no other copy" of a value only if the simulator has made that true.

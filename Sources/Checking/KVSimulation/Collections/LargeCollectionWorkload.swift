@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import RESP
 import Raft
 
 /// Builds collections of several pages, copies them, and changes them while snapshots are written.

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVStateMachine
 import RaftSimulation
 
 /// The simulator of the key-value store.

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import KVStateMachine
-internal import RESP
 internal import Raft
 internal import RaftSimulation
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import RESP
-import Raft
 import RaftSimulation
 
 /// Checks the replies to admin requests, and owns what earlier replies have said about the cluster.

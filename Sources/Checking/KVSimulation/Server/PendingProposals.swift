@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
-
 /// The calls of a gateway that its member has yet to answer, so that the simulator can let them time out early.
 ///
 /// A real timeout needs seconds without a majority, so a run would have only a few. But the library allows one at any time:

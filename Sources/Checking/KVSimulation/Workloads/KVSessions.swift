@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVStateMachine
-import Raft
 import RaftSimulation
 
 extension SimulationWorkload<VersionedStore> {

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Raft
-
 /// Answers the reads of a transaction that combine keys of several groups, such as `SINTER`, outside the log.
 ///
 /// The group with the largest values answers each read, and gets copies of the others. The caller sends the requests, and makes

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
-
 enum FieldExpiryCommands: CommandFamily {
     static let all: [CommandSpec] = [
         update(

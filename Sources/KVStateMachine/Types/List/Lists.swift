@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
-
 enum ListCommands: CommandFamily {
     static let all: [CommandSpec] = [
         push(60, "lpush", .unlimited, since: "1.0.0", "Prepend elements to a list") {

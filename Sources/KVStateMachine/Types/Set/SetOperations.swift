@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
-
 enum SetOperationCommands: CommandFamily {
     static let all: [CommandSpec] = [
         combine(90, "sinter", "Get the intersection of sets", .intersection).loading(.combination)

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
-
 // Blocking pops. The logged command itself never blocks. The client's gateway does the waiting, and proposes the
 // command when an element may be available.
 enum BlockingPop {

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
-
 /// What a blocked client waits for.
 package struct BlockingRequest {
     package enum Subject: Hashable, Sendable {

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
-
 /// `LMPOP` and `ZMPOP`, and their blocking variants.
 enum MultiplePop {
     static func entry(

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
-
 // Geospatial commands. A geospatial index is a sorted set whose scores encode coordinates.
 enum GeoCommands: CommandFamily {
     static let all: [CommandSpec] = [

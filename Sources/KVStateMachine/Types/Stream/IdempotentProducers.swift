@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import CSwiftRaftChecksum
-internal import Raft
 
 enum ProducerCommands: CommandFamily {
     static let all: [CommandSpec] = [

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
-
 // `BITFIELD` and `BITFIELD_RO`: integers of any width at any bit offset of a string.
 enum BitFieldCommands: CommandFamily {
     static let all: [CommandSpec] = [

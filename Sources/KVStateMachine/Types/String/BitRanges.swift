@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import CSwiftRaftBitmaps
-internal import Raft
 
 // Commands that process many bits at once: `BITCOUNT`, `BITPOS` and `BITOP`.
 enum BitRangeCommands: CommandFamily {

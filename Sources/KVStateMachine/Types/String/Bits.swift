@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
-
 // Bit 0 of a string is the most significant bit of its first byte.
 enum BitCommands: CommandFamily {
     static let all: [CommandSpec] = [

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
-
 // The string commands that write only if a condition holds, and DIGEST, which gives the operand for such a condition.
 enum ConditionalStringCommands: CommandFamily {
     static let all: [CommandSpec] = [

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
-
 enum HyperLogLogCommands: CommandFamily {
     static let all: [CommandSpec] = [
         .longWrite(

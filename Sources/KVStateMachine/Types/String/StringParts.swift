@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
-
 // Further string commands: `GETRANGE`, `SUBSTR`, `SETRANGE`, `GETEX`, `MSETNX` and `INCRBYFLOAT`.
 enum StringPartCommands: CommandFamily {
     static let all: [CommandSpec] = [

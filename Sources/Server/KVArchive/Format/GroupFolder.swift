@@ -2,7 +2,6 @@
 
 import KVShipping
 import KVStateMachine
-import Raft
 import SwiftRaftObjectStore
 
 extension History {

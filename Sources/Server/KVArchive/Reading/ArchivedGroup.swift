@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVStateMachine
-import Raft
 import SwiftRaftObjectStore
 
 /// A group's archive as its newest segment describes it.

@@ -2,7 +2,6 @@
 
 package import KVShipping
 import KVStateMachine
-import Raft
 package import SwiftRaftObjectStore
 import SwiftRaftPlatform
 

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVStateMachine
 import SwiftRaftPlatform
 
 /// The files with which an interrupted restore of one group resumes: a part of its snapshot, or a later state.

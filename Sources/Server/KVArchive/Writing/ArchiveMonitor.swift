@@ -2,8 +2,6 @@
 
 import KVShipping
 import KVStateMachine
-import Raft
-import SwiftRaftObjectStore
 import SwiftRaftPlatform
 
 /// Finds the failures that no write reports, with a few reads of single objects.

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import KVShipping
-import KVStateMachine
 package import SwiftRaftObjectStore
 
 /// Deletes the objects that no restore within the retention period needs.

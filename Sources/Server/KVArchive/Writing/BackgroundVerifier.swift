@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVShipping
-import KVStateMachine
-import SwiftRaftObjectStore
 import SwiftRaftPlatform
 
 /// Slowly reads a group's objects back. The directory's leader also reads those of removed groups.

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVShipping
-import KVStateMachine
-import SwiftRaftObjectStore
 import SwiftRaftPlatform
 
 /// What the threads share that archive one group, for as long as this node leads it.

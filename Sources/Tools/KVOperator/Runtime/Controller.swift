@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import SwiftRaftJSON
 internal import SwiftRaftPlatform
 
 /// Reconciles each `KvdCluster` when it or one of its pods changes, and periodically.

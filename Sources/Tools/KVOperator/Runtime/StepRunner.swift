@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import SwiftRaftJSON
-
 /// Takes the next step of a plan. It delays refused steps and failed resizes, so that they do not block the others.
 struct StepRunner {
     private struct Refusal {

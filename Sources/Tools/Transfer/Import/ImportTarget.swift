@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVStateMachine
 import RESP
-import SwiftRaftPlatform
 
 /// Writes commands to kvd in order, and each once.
 ///

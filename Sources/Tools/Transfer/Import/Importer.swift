@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import RESP
 import SwiftRaftRDB
 
 /// The steps of one import: fetch the data, check all of it, copy it, and follow the servers that it came from.

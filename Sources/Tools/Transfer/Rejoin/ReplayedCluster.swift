@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import KVStateMachine
-internal import Raft
 internal import SwiftRaftAdmin
 internal import SwiftRaftNumerics
 

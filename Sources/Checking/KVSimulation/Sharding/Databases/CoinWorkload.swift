@@ -2,7 +2,6 @@
 
 internal import RESP
 internal import Raft
-internal import RaftSimulation
 
 /// Passes some keys, the coins, between three databases on several connections at once. Each coin is always in exactly one.
 final class CoinWorkload: FeatureClient {

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import RESP
-internal import Raft
-internal import RaftSimulation
 
 /// Flushes two databases with a token, increments a counter in each, repeats the flush, and increments them again.
 ///

@@ -3,7 +3,6 @@
 internal import KVGateway
 internal import KVStateMachine
 internal import RESP
-internal import Raft
 internal import RaftSimulation
 
 /// Writes to one group after another while `KV.GROUP SNAPSHOT` runs, and checks that the snapshots have a prefix of the writes.

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVGateway
 internal import RESP
-internal import Raft
 
 /// Caches a key with `CLIENT TRACKING`, changes it through any node, and expects the invalidation before its next reply.
 final class TrackingWorkload: FeatureClient {

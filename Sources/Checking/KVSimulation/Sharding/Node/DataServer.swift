@@ -2,7 +2,6 @@
 
 internal import KVControl
 internal import KVGateway
-internal import KVStateMachine
 internal import Raft
 internal import RaftSimulation
 

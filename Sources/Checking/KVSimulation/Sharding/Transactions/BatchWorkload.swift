@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVGateway
 internal import KVStateMachine
 internal import RESP
-internal import Raft
 internal import SwiftRaftNumerics
 
 /// Has many clients of one node append to the same two lists at once, so that their transactions run as batches, while others

@@ -2,7 +2,6 @@
 
 internal import RESP
 internal import Raft
-internal import RaftSimulation
 
 /// Commands on lists that take effect together: one command, a script or a `MULTI` block.
 struct ListRequest {

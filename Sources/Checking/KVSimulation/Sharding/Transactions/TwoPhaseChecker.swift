@@ -3,7 +3,6 @@
 internal import KVStateMachine
 internal import Raft
 internal import RaftSimulation
-internal import SwiftRaftNumerics
 
 /// Owns the log indexes at which each transaction across groups has taken its steps. It checks two-phase commit at every
 /// committed entry, and checks the snapshots of backups.

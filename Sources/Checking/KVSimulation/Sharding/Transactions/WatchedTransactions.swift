@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import RESP
-
 /// Owns the writes of a ``KeySetWorkload`` that one watch has seen a part of, and checks that the rest was sent with it.
 ///
 /// The network may split the events, so the client sends `PING`. The rest has to arrive before the reply. This holds only

@@ -2,7 +2,6 @@
 
 internal import RESP
 internal import Raft
-internal import RaftSimulation
 
 /// Has several workers wait in the same `BRPOP` over three queues, and then adds their jobs in one pipeline.
 final class WorkerWorkload: FeatureClient {

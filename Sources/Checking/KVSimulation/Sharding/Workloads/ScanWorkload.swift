@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import RESP
-internal import Raft
 
 /// Owns one scan through the proxy port, and checks that it and `KEYS` list every key that never changes.
 final class ScanWorkload {

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import SwiftRaftJSON
-
 /// Decides what one reconciliation does.
 ///
 /// The operator first applies the manifests. If they were up to date, it takes the first step in

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import SwiftRaftJSON
-
 /// The conditions about risks to a cluster that serves: its archive, its memory and its zones.
 struct RiskConditions {
     let seen: Observation

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import RESP
-import SwiftRaftPlatform
 
 /// A running Redis, as its replica sees it.
 final class RedisSource {
