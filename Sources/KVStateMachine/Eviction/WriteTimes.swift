@@ -64,11 +64,7 @@ package struct WriteTimes {
     /// When a key was written, or arrived in a move; nil if its entry is still being applied.
     /// - Parameter epoch: The epoch of the key's slot.
     func time(of revision: UInt64, epoch: UInt32) -> Int64? {
-        var (low, high): (Int, Int) = (0, periods.count)
-        while low < high {
-            let middle: Int = (low + high) / 2
-            if periods[middle].revision < revision { low = middle + 1 } else { high = middle }
-        }
+        let low: Int = partitionPoint(count: periods.count) { periods[$0].revision < revision }
         guard low < periods.count else { return nil }
         let period: Period = periods[low]
         let start: Int64 =

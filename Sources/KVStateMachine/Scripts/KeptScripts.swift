@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Raft
+
 /// The texts of the scripts from `SCRIPT LOAD`, by their SHA-1. Only `SCRIPT FLUSH` removes them.
 ///
 /// Savepoints and ``Definitions`` hold copies. The scripts are in buckets, so that an insertion copies only one bucket.
@@ -53,11 +55,7 @@ struct KeptScripts: Sendable {
     private func position(of name: String) -> (bucket: Int, index: Int)? {
         guard !buckets.isEmpty, let first = UInt8(name.prefix(2), radix: 16) else { return nil }
         let scripts: [Script] = buckets[Int(first)]
-        var (low, high): (Int, Int) = (0, scripts.count)
-        while low < high {
-            let middle: Int = (low + high) / 2
-            if scripts[middle].name < name { low = middle + 1 } else { high = middle }
-        }
+        let low: Int = partitionPoint(count: scripts.count) { scripts[$0].name < name }
         return (Int(first), low)
     }
 }

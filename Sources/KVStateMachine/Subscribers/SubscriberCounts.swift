@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Raft
+
 /// The number of subscribers of each channel and pattern on one member.
 ///
 /// The names are spread over buckets with checksums. Copies share their unchanged buckets, and a comparison skips those.
@@ -10,12 +12,7 @@ package struct SubscriberCounts: Sendable {
         var digest: UInt64 = 0
 
         func firstIndex(notBefore isBefore: (Subscription) -> Bool) -> Int {
-            var (low, high): (Int, Int) = (0, entries.count)
-            while low < high {
-                let middle: Int = (low + high) / 2
-                if isBefore(entries[middle]) { low = middle + 1 } else { high = middle }
-            }
-            return low
+            partitionPoint(count: entries.count) { isBefore(entries[$0]) }
         }
 
         func find(_ wanted: Subscription) -> (index: Int, exists: Bool) {

@@ -25,11 +25,7 @@ struct ValueLedger {
     private static var maximumSmallFiles: Int { 64 }
 
     private func index(of number: UInt32) -> Int? {
-        var (low, high): (Int, Int) = (0, files.count)
-        while low < high {
-            let middle: Int = (low + high) / 2
-            if files[middle].number < number { low = middle + 1 } else { high = middle }
-        }
+        let low: Int = partitionPoint(count: files.count) { files[$0].number < number }
         return low < files.count && files[low].number == number ? low : nil
     }
 

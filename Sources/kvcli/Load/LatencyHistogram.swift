@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Raft
+
 /// A histogram of latencies in nanoseconds, with buckets that are narrow enough for percentiles.
 struct LatencyHistogram: Sendable {
     /// Upper bounds from 100 ns to 990 s, at most 2.5 % apart. They include 1, 2 and 5 times each power of ten.
@@ -40,12 +42,6 @@ struct LatencyHistogram: Sendable {
     /// The first bucket whose bound is at least the given latency.
     private static func bucket(of nanoseconds: UInt64) -> Int {
         let bounds: [UInt64] = Self.bounds
-        var low: Int = 0
-        var high: Int = bounds.count
-        while low < high {
-            let middle: Int = (low + high) / 2
-            if bounds[middle] < nanoseconds { low = middle + 1 } else { high = middle }
-        }
-        return low
+        return partitionPoint(count: bounds.count) { bounds[$0] < nanoseconds }
     }
 }

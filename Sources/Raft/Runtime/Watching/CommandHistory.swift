@@ -28,14 +28,8 @@ final class CommandHistory: Sendable {
             if let floor, position < floor {
                 return .failure(.init(reason: reason, position: position, availableAfter: floor))
             }
-            var (low, high) = (0, entries.count)
-            while low < high {
-                let middle = (low + high) / 2
-                if entries[middle].lastPosition > position {
-                    high = middle
-                } else {
-                    low = middle + 1
-                }
+            let low: Int = partitionPoint(count: entries.count) {
+                entries[$0].lastPosition <= position
             }
             if low < entries.count { return .success(entries[low]) }
             return isFinished ? .some(.success(nil)) : nil

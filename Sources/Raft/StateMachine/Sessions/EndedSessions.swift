@@ -88,12 +88,7 @@ extension SessionTable.Session {
         // Fast path: nearly every command is a first attempt, with a higher number than all cached
         // replies.
         guard let last = replies.last, sequence <= last.sequence else { return nil }
-        var low = 0
-        var high = replies.count
-        while low < high {
-            let middle = (low + high) / 2
-            if replies[middle].sequence < sequence { low = middle + 1 } else { high = middle }
-        }
+        let low: Int = partitionPoint(count: replies.count) { replies[$0].sequence < sequence }
         return replies[low].sequence == sequence ? replies[low] : nil
     }
 

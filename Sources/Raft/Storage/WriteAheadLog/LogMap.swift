@@ -100,12 +100,7 @@ package struct LogMap: Sendable, Equatable {
 
     /// The array position of the last indexed batch that starts at or before entry `index`.
     private func slot(for index: LogIndex) -> Int? {
-        var low = 0
-        var high = placements.count
-        while low < high {
-            let middle = (low + high) / 2
-            if placements[middle].index <= index { low = middle + 1 } else { high = middle }
-        }
+        let low: Int = partitionPoint(count: placements.count) { placements[$0].index <= index }
         return low == 0 ? nil : low - 1
     }
 }
