@@ -69,10 +69,7 @@ enum ClockCommand: Equatable {
             "Cluster time will move forward by \(jump / 1000) s. Keys, tokens and sessions with less\ntime left expire at once. This cannot be undone.\n\n",
             to: .standardError)
         guard !isConfirmed else { return }
-        guard FileDescriptor.standardInput.isTerminal else {
-            throw Complaint("nothing was changed: add --yes to move cluster time", .failure)
-        }
-        try StandardInput.confirm("Move cluster time?")
+        try StandardInput.confirm("Move cluster time?", orAddYes: "to move cluster time")
     }
 
     /// Asks all replicas of the members that can be reached.

@@ -178,9 +178,7 @@ import SwiftRaftPlatform
 
                 """
         }
-        guard Console.show(backup.render(arguments.format)) else {
-            throw Complaint("cannot write to standard output", .inputOutput)
-        }
+        try Console.showResult(backup.render(arguments.format))
         Console.show(advice, to: .standardError)
         return .success
     }

@@ -62,7 +62,9 @@ struct SkipCommand: Equatable {
                 first.state == "no_leader" ? .noLeader : .failure)
         }
         Console.show(Self.warning(halt), to: .standardError)
-        if !isConfirmed { try Self.confirm() }
+        if !isConfirmed {
+            try StandardInput.confirm("Skip the command?", orAddYes: "to skip the command")
+        }
         do throws(ClientError) {
             let words: [String] = ["KV.GROUP", "SKIP", "\(halt.group)", halt.position]
             _ = try await Self.call(words, at: [halt.endpoint], arguments)
@@ -131,12 +133,5 @@ struct SkipCommand: Equatable {
             ),
         ]
         return paragraphs.joined(separator: "\n\n") + "\n\n"
-    }
-
-    private static func confirm() throws(Complaint) {
-        guard FileDescriptor.standardInput.isTerminal else {
-            throw Complaint("nothing was changed: add --yes to skip the command", .failure)
-        }
-        try StandardInput.confirm("Skip the command?")
     }
 }

@@ -27,6 +27,11 @@ extension Console {
         write(text.escapingControls, to: stream)
     }
 
+    /// Writes a command's result to standard output, and throws if that fails.
+    static func showResult(_ text: String) throws(Complaint) {
+        guard show(text) else { throw Complaint("cannot write to standard output", .inputOutput) }
+    }
+
     /// Writes an error or a warning to standard error. A terminal gets it wrapped, and a log gets it in one line.
     static func complain(_ text: String) {
         var message: String = "kvcli: \(text)"

@@ -283,9 +283,7 @@ struct ArchiveRunner {
     }
 
     private func show(_ text: String, _ json: JSON) throws {
-        guard Console.show(format == .json ? json.outputLine : text) else {
-            throw Complaint("cannot write to standard output", .inputOutput)
-        }
+        try Console.showResult(format == .json ? json.outputLine : text)
     }
 
     private static func json(_ history: History, _ fields: [(String, JSON)]) -> JSON {

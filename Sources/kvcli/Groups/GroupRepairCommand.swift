@@ -74,13 +74,9 @@ struct GroupRepairCommand {
                 + PlanStatus.text(of: notes.map { "- " + $0 }) + "\n", to: .standardError)
         guard !flags.isDryRun else { return plan.numbers("groups") }
         if !flags.isConfirmed {
-            guard FileDescriptor.standardInput.isTerminal else {
-                throw Complaint(
-                    "nothing was changed: add --yes once the lost replicas are stopped",
-                    .failure)
-            }
             try StandardInput.confirm(
-                "Are the lost replicas stopped, and should the group be repaired?")
+                "Are the lost replicas stopped, and should the group be repaired?",
+                orAddYes: "once the lost replicas are stopped")
         }
         for part in parts { try upload(part, on: link) }
         return try call(request + ["CONFIRM"], on: link).numbers("groups")

@@ -31,8 +31,11 @@ struct GroupRunner: Sendable {
 
     func run(_ command: GroupCommand) async throws(Complaint) -> ExitCode {
         switch command {
-        case .list: try print(try await ask("LIST", GroupList.init).render(arguments.format))
-        case .status: try print(try await ask("STATUS", PlanStatus.init).render(arguments.format))
+        case .list:
+            try Console.showResult(try await ask("LIST", GroupList.init).render(arguments.format))
+        case .status:
+            try Console.showResult(
+                try await ask("STATUS", PlanStatus.init).render(arguments.format))
         case .repair(let group, let data, let flags):
             let repair: GroupRepairCommand = GroupRepairCommand(
                 group: group, data: data, flags: flags, arguments: arguments)
@@ -65,17 +68,13 @@ struct GroupRunner: Sendable {
         let steps = try parse(await call(request + ["DRYRUN"]), Self.steps)
         Console.show(Self.warning(message), to: .standardError)
         if !isConfirmed {
-            try confirm(
-                steps, to: message.hasPrefix("CONFIRM sharding") ? "Shard the cluster" : "Go on")
+            let action: String =
+                message.hasPrefix("CONFIRM sharding") ? "Shard the cluster" : "Go on"
+            try StandardInput.confirm(
+                "This will:\n\(PlanStatus.text(of: steps))\(action)?",
+                orAddYes: "to \(action.lowercased())")
         }
         return try parse(await call(request + ["CONFIRM"]), Self.steps)
-    }
-
-    private func confirm(_ steps: [String], to action: String) throws(Complaint) {
-        guard FileDescriptor.standardInput.isTerminal else {
-            throw Complaint("nothing was changed: add --yes to \(action.lowercased())", .failure)
-        }
-        try StandardInput.confirm("This will:\n\(PlanStatus.text(of: steps))\(action)?")
     }
 
     /// The server's request for confirmation, as a paragraph and a list.
@@ -101,10 +100,10 @@ struct GroupRunner: Sendable {
                 "steps": .array(steps.map { .string($0) }), "dryRun": .bool(flags.isDryRun),
                 "done": .bool(isDone),
             ]
-            try print(arguments.format == .json ? json.outputLine : text)
+            try Console.showResult(arguments.format == .json ? json.outputLine : text)
         }
         if arguments.format != .json, !steps.isEmpty {
-            try print("Plan:\n" + PlanStatus.text(of: steps))
+            try Console.showResult("Plan:\n" + PlanStatus.text(of: steps))
         }
         guard !flags.isDryRun, !steps.isEmpty else {
             let text =
@@ -178,7 +177,7 @@ struct GroupRunner: Sendable {
         let json: JSON = [
             "groups": .integers(groups), "dryRun": .bool(flags.isDryRun), "done": .bool(waits),
         ]
-        try print(arguments.format == .json ? json.outputLine : text)
+        try Console.showResult(arguments.format == .json ? json.outputLine : text)
         return .success
     }
 
@@ -271,10 +270,4 @@ struct GroupRunner: Sendable {
     }
 
     private static func steps(_ reply: Value) -> [String]? { reply.elements?.compactMap(\.text) }
-
-    private func print(_ text: String) throws(Complaint) {
-        guard Console.show(text) else {
-            throw Complaint("cannot write to standard output", .inputOutput)
-        }
-    }
 }

@@ -148,7 +148,11 @@ struct StandardInput {
 
 extension StandardInput {
     /// Asks a question on the terminal, and throws unless the answer is yes.
-    static func confirm(_ question: String) throws(Complaint) {
+    /// - Parameter advice: Completes "add --yes" in the error for an input that is not a terminal.
+    static func confirm(_ question: String, orAddYes advice: String) throws(Complaint) {
+        guard FileDescriptor.standardInput.isTerminal else {
+            throw Complaint("nothing was changed: add --yes \(advice)", .failure)
+        }
         Console.show("\(question) [y/N] ", to: .standardError)
         var input: StandardInput = StandardInput()
         let answer: String? = try input.nextLine()?.text.lowercased().trimmed

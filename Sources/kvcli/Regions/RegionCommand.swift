@@ -151,9 +151,7 @@ struct RegionConsole {
     func say(_ text: String) { Console.show(Self.paragraph(text), to: .standardError) }
 
     func finish(_ text: String, _ json: JSON) throws {
-        guard Console.show(format == .json ? json.outputLine : text) else {
-            throw Complaint("cannot write to standard output", .inputOutput)
-        }
+        try Console.showResult(format == .json ? json.outputLine : text)
     }
 
     static func paragraph(_ text: String) -> String {

@@ -60,10 +60,7 @@ struct RegionPromotion {
             )
         }
         guard !isConfirmed else { return }
-        guard FileDescriptor.standardInput.isTerminal else {
-            throw Complaint("nothing was changed: add --yes to promote this cluster", .failure)
-        }
-        try StandardInput.confirm("Promote this cluster?")
+        try StandardInput.confirm("Promote this cluster?", orAddYes: "to promote this cluster")
     }
 
     /// A promotion is urgent, so the check is brief, and never prevents it.
