@@ -53,12 +53,6 @@ package struct HTTPClientRequest: Sendable {
 package struct HTTPClientResponse: Equatable, Sendable {
     package var status: Int
     /// The headers by lowercase name. The values of a repeated header are joined by commas.
-    package var headers: [String: String]
-    package var body: [UInt8]
-
-    package init(status: Int, headers: [String: String] = [:], body: [UInt8] = []) {
-        self.status = status
-        self.headers = headers
-        self.body = body
-    }
+    package var headers: [String: String] = [:]
+    package var body: [UInt8] = []
 }

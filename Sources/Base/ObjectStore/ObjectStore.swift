@@ -13,11 +13,6 @@ package protocol ObjectStore: AnyObject {
     /// A directory store creates its root here, but not the root's parents.
     func prepareForWriting() throws(ObjectStoreError)
 
-    /// Creates an object atomically and durably, or throws `exists`.
-    ///
-    /// After another error, the object may exist. A second call then throws `exists`.
-    func put(_ key: String, _ bytes: [UInt8]) throws(ObjectStoreError)
-
     /// Starts an object that is written in parts. It is invisible until the upload finishes.
     func beginUpload(_ key: String) throws(ObjectStoreError) -> any ObjectUpload
 
@@ -71,6 +66,15 @@ package struct ObjectEntry: Hashable, Sendable {
 }
 
 extension ObjectStore {
+    /// Creates an object atomically and durably, or throws `exists`.
+    ///
+    /// After another error, the object may exist. A second call then throws `exists`.
+    package func put(_ key: String, _ bytes: [UInt8]) throws(ObjectStoreError) {
+        let upload: any ObjectUpload = try beginUpload(key)
+        try upload.write(bytes)
+        try upload.finish()
+    }
+
     /// Reads a whole object, and fails if it has more than `limit` bytes.
     package func get(_ key: String, limit: Int = 256 << 20) throws(ObjectStoreError) -> [UInt8] {
         let bytes: [UInt8] = try get(key, range: 0..<min(limit, Int.max - 1) + 1)

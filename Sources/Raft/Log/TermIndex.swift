@@ -18,11 +18,6 @@ package struct TermIndex: Sendable, Equatable {
     package struct Run: Sendable, Equatable {
         package let term: Term
         package let first: LogIndex
-
-        package init(term: Term, first: LogIndex) {
-            self.term = term
-            self.first = first
-        }
     }
 
     /// The last compacted entry, after which the log begins. Its index is zero if nothing has been compacted.

@@ -137,39 +137,12 @@ public struct _TieringSupport<Machine: StateMachine & ~Copyable>: Sendable {
         package let locate: @Sendable (borrowing Machine, ValueSearch, Int) -> Bool
         package let copies: @Sendable (borrowing Machine, [UInt8]) -> [ValueCopy]
         package let abandon: @Sendable (inout Machine) -> Bool
-
-        package init(
-            version: MachineVersion,
-            locate: @escaping @Sendable (borrowing Machine, ValueSearch, Int) -> Bool,
-            copies: @escaping @Sendable (borrowing Machine, [UInt8]) -> [ValueCopy],
-            abandon: @escaping @Sendable (inout Machine) -> Bool
-        ) {
-            self.version = version
-            self.locate = locate
-            self.copies = copies
-            self.abandon = abandon
-        }
     }
 
-    package let repairs: Repairs?
     package let create: @Sendable (ValueFiles, Machine.Environment) -> Machine
     package let restore: Restore
     package let preload: @Sendable (borrowing Machine, UpcomingCommands, ClusterTime) -> Void
     package let maintain: @Sendable (inout Machine, Int) -> Bool
     package let removeUnreadableValues: @Sendable (inout Machine) -> [String]
-
-    package init(
-        create: @escaping @Sendable (ValueFiles, Machine.Environment) -> Machine,
-        restore: @escaping Restore,
-        preload: @escaping @Sendable (borrowing Machine, UpcomingCommands, ClusterTime) -> Void,
-        maintain: @escaping @Sendable (inout Machine, Int) -> Bool,
-        removeUnreadableValues: @escaping @Sendable (inout Machine) -> [String], repairs: Repairs?
-    ) {
-        self.repairs = repairs
-        self.create = create
-        self.restore = restore
-        self.preload = preload
-        self.maintain = maintain
-        self.removeUnreadableValues = removeUnreadableValues
-    }
+    package let repairs: Repairs?
 }

@@ -55,9 +55,6 @@ struct SessionChecker {
         return model.reached
     }
 
-    /// The number of times that a client's command has been executed.
-    func count(_ client: Int) -> Int { counts[client] ?? 0 }
-
     /// Checks the outcome of a committed session operation against the model.
     mutating func committed(_ operation: SessionOperation, _ outcome: RecordOutcome) {
         compare(outcome, with: model.perform(operation), "\(operation) at \(index)")

@@ -50,12 +50,6 @@ public struct UserTurn: ~Copyable {
         case rest
     }
 
-    init(now: MonotonicTime, members: Int, tickets: CallTickets) {
-        self.now = now
-        self.members = members
-        self.tickets = tickets
-    }
-
     /// Begins a call, and returns its number and random generator, or `nil` if the client should make no more calls.
     public mutating func nextCall() -> (number: Int, random: SplitMix64)? {
         guard let ticket = tickets.take() else { return nil }

@@ -16,9 +16,6 @@ struct EventHeap<Element> {
     private var freeSlots: [Int] = []
     private var added: UInt64 = 0
 
-    /// The number of pending events.
-    var count: Int { items.count }
-
     /// The time of the earliest event, or the maximum time if the heap is empty.
     var nextTime: MonotonicTime {
         MonotonicTime(

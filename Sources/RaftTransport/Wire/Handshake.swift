@@ -47,12 +47,6 @@ package struct Proof: Hashable, Sendable {
     package let challenge: Challenge
     /// The HMAC of the handshake's transcript, keyed with the secret.
     package let code: HMAC.Code
-
-    /// Creates a proof of the cluster secret.
-    package init(challenge: Challenge, code: HMAC.Code) {
-        self.challenge = challenge
-        self.code = code
-    }
 }
 
 /// The acceptor's reply to a dialer's hello. Apart from a proof of the secret, it is all that an acceptor sends.

@@ -33,12 +33,6 @@ final class DirectoryStore: ObjectStore {
         } catch { throw failure(error) }
     }
 
-    func put(_ key: String, _ bytes: [UInt8]) throws(ObjectStoreError) {
-        let upload: any ObjectUpload = try beginUpload(key)
-        try upload.write(bytes)
-        try upload.finish()
-    }
-
     func beginUpload(_ key: String) throws(ObjectStoreError) -> any ObjectUpload {
         try ObjectKey.check(key)
         do { return try DirectoryUpload(key, in: self) } catch { throw failure(error) }

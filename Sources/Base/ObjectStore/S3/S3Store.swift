@@ -30,12 +30,6 @@ final class S3Store: ObjectStore {
         }
     }
 
-    func put(_ key: String, _ bytes: [UInt8]) throws(ObjectStoreError) {
-        let upload: any ObjectUpload = try beginUpload(key)
-        try upload.write(bytes)
-        try upload.finish()
-    }
-
     func beginUpload(_ key: String) throws(ObjectStoreError) -> any ObjectUpload {
         try ObjectKey.check(key)
         return S3Upload(key, client: client)

@@ -29,8 +29,6 @@ package enum Number: Equatable {
         }
     }
 
-    package var kind: Node.Kind { if case .integer = self { .integer } else { .number } }
-
     static func < (a: Number, b: Number) -> Bool {
         if case .integer(let a) = a, case .integer(let b) = b { a < b } else { a.real < b.real }
     }

@@ -41,11 +41,6 @@ extension Elements {
             duplicates: value.signed(3))
     }
 
-    /// The indexes of the producers, including those whose records have all expired.
-    var producers: Range<Int> {
-        places(from: StreamSubelement.producer.name(), to: StreamSubelement.token.name())
-    }
-
     /// The indexes of a producer's records, oldest first, including expired ones.
     func records(of producer: UInt64) -> Range<Int> {
         places(

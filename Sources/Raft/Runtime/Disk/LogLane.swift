@@ -9,7 +9,6 @@ internal import SwiftRaftPlatform
 final class LogLane: Sendable {
     typealias Job = LogWriter.Job
     typealias Done = LogWriter.Done
-    typealias RecoveryRequest = LogWriter.RecoveryRequest
 
     private let worker: any BatchWorker<Job>
     /// Submits a job to the log thread's `worker`. It is a closure, because a protocol call would
