@@ -2,6 +2,7 @@
 
 import Testing
 
+@testable import KVControl
 @testable import KVGateway
 @testable import Raft
 

@@ -3,6 +3,7 @@
 import KVStateMachine
 import Testing
 
+@testable import KVControl
 @testable import KVGateway
 @testable import Raft
 

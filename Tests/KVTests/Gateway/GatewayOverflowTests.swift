@@ -4,6 +4,7 @@ import SwiftRaftSupport
 import Synchronization
 import Testing
 
+@testable import KVControl
 @testable import KVGateway
 
 @Suite struct `A client that writes before it reads` {

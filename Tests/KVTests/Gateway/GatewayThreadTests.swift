@@ -4,6 +4,7 @@ import KVStateMachine
 import RESP
 import Testing
 
+@testable import KVControl
 @testable import KVGateway
 @testable import Raft
 

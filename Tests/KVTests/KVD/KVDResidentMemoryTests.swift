@@ -3,6 +3,7 @@
 import Raft
 import Testing
 
+@testable import KVControl
 @testable import KVGateway
 @testable import kvd
 

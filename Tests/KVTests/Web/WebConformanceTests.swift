@@ -6,6 +6,8 @@ import SwiftRaftHTTP
 import SwiftRaftPlatform
 import Testing
 
+@testable import KVControl
+
 @Suite struct `A failed HTTP request leaves no transaction open` {
     private static let writes = [
         "PUT /v1/kv/b?db=1&if-revision=0", "PUT /v1/key/hash?db=1&key=b&field=f&if-revision=0",

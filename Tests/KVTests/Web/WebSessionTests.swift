@@ -7,6 +7,8 @@ import KVWeb
 import Raft
 import Testing
 
+@testable import KVControl
+
 /// A client that speaks HTTP to a gateway between it and a store.
 final class WebHarness {
     let gateway: GatewayHarness

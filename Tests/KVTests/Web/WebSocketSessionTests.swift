@@ -6,6 +6,8 @@ import Raft
 import SwiftRaftHTTP
 import Testing
 
+@testable import KVControl
+
 @Suite struct `Changes over a WebSocket` {
     private let web = WebHarness()
 

@@ -6,6 +6,7 @@ import RESP
 import Raft
 import Testing
 
+@testable import KVControl
 @testable import KVSimulation
 @testable import RaftSimulation
 

@@ -7,7 +7,9 @@ import Raft
 import RaftSimulation
 import Testing
 
+@testable import KVControl
 @testable import KVGateway
+@testable import KVRouting
 @testable import KVSimulation
 
 /// Pipelines over two groups that meet a fault.

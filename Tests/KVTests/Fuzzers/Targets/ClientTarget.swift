@@ -4,6 +4,7 @@ import KVGateway
 import RESP
 import Raft
 
+@testable import KVControl
 @testable import KVStateMachine
 @testable import RaftTransport
 

@@ -4,6 +4,8 @@ import KVGateway
 import KVWeb
 import SwiftRaftJSON
 
+@testable import KVControl
+
 /// Sends HTTP requests and WebSocket frames to a session in front of a gateway, and parses JSON.
 struct HTTPTarget: FuzzTarget {
     let name = "http"
