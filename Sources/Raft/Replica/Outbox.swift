@@ -44,6 +44,8 @@ struct Outbox: Sendable {
     private var waiting = Queue<Waiting>()
     private var sentCount = 0
     private var lastPosition: UInt64 = 0
+    /// The positions that followed the first message of the latest resend, and have not been sent on their own since.
+    private var resentInBurst: Range<UInt64> = 0..<0
     /// The term of the leader to which the unresolved commands were sent.
     private(set) var sentTerm = Term.zero
     /// The total size of all queued and sent commands, in bytes.
@@ -99,6 +101,7 @@ struct Outbox: Sendable {
         if sentTerm != term {
             sentTerm = term
             lastPosition = 0
+            resentInBurst = 0..<0
         }
         lastPosition += 1
         waiting[sentCount].state = .sent(position: lastPosition, at: now)
@@ -123,7 +126,25 @@ struct Outbox: Sendable {
             total += waiting[index].chunk.bytes.count
             if total >= byteCount { break }
         }
+        if let first = again.first, let last = again.last {
+            resentInBurst = first.position + 1..<last.position + 1
+        }
         return again
+    }
+
+    /// Returns the oldest unresolved chunk, once, if it was in the latest resend behind chunks that are now applied.
+    ///
+    /// The full queue or backlog that lost the original messages may also lose all but the first message of a resend.
+    /// The leader admits nothing behind a gap, so without this, only one chunk would get through for each timeout.
+    @inline(__always)
+    mutating func takeNextOfResend(at now: MonotonicTime) -> (chunk: OutboxChunk, position: UInt64)?
+    {
+        guard !resentInBurst.isEmpty, hasSent, case .sent(let position, _) = waiting[0].state,
+            resentInBurst.contains(position)
+        else { return nil }
+        resentInBurst = position + 1..<resentInBurst.upperBound
+        waiting[0].state = .sent(position: position, at: now)
+        return (waiting[0].chunk, position)
     }
 
     /// When the first chunk of commands that still awaits its outcome, among those that were sent to the leader after

@@ -234,6 +234,8 @@ package struct Replica: Sendable {
             options, hasLeader: core.leader != nil, isApplying: isApplying, at: time, into: &output)
         if proposals.suspectsLoss(in: core.term, options, at: time) {
             resendCommands(after: 0, at: now)
+        } else if proposals.continueResend(core, &health, at: time, into: &output) {
+            performActions(at: now)
         }
     }
 

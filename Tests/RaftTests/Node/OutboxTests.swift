@@ -29,6 +29,23 @@ import Testing
         #expect(outbox.lastSent(after: 3) == nil)
     }
 
+    @Test func `each later message of a resend is sent once more when those before it are applied`()
+    {
+        var outbox = Outbox()
+        for number in 1...5 as ClosedRange<UInt64> { outbox.accept(chunk(number), at: start) }
+        for _ in 1...4 { _ = outbox.send(in: Term(1), at: start) }
+        #expect(outbox.takeForResend(after: 0, byteCount: 100, at: at(200)).count == 4)
+        _ = outbox.send(in: Term(1), at: at(200))
+        #expect(outbox.takeNextOfResend(at: at(201)) == nil)
+        outbox.applied(through: 1)
+        #expect(outbox.takeNextOfResend(at: at(202))?.position == 2)
+        #expect(outbox.takeNextOfResend(at: at(203)) == nil)
+        outbox.applied(through: 3)
+        #expect(outbox.takeNextOfResend(at: at(204))?.position == 4)
+        outbox.applied(through: 4)
+        #expect(outbox.takeNextOfResend(at: at(205)) == nil)
+    }
+
     @Test func `an entry of a later term sends back what is not in the log, in order`() {
         var outbox = Outbox()
         for number in 1...3 as ClosedRange<UInt64> { outbox.accept(chunk(number), at: start) }

@@ -178,6 +178,20 @@ struct ProposalHandler: Sendable {
         }
     }
 
+    /// Sends the next message of a resend again, now that those before it are applied.
+    /// - Returns: False if there is none.
+    @inline(__always)
+    mutating func continueResend(
+        _ core: RaftCore, _ health: inout HealthMonitor, at now: MonotonicTime,
+        into output: inout ReplicaOutput
+    ) -> Bool {
+        guard let (chunk, position) = outbox.takeNextOfResend(at: now),
+            outbox.sentTerm == core.term, let leader = core.leader, leader != stream.member
+        else { return false }
+        output.send(message(chunk, position, in: core.term, &health, at: now), to: leader)
+        return true
+    }
+
     /// Whether the leader's acknowledgment shows that forwarded commands were lost.
     func showsLoss(
         _ receipt: ForwardAdmitted, from peer: MemberID, _ core: RaftCore,
