@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Raft
 import Testing
+
+@testable import Raft
 
 // What must stay within bounds whatever the pace of reads and the state of disks.
 @Suite struct `Core: bounds` {
@@ -22,6 +23,22 @@ import Testing
         let taken = cluster.pool.filter(isAppend)
         cluster.pool.removeAll(where: isAppend)
         return taken
+    }
+
+    @Test func `votes that arrive before the candidate has asked for them do not count`() {
+        var lone = LoneCore()
+        lone.pass(lone.core.options.electionTimeoutMaximum)
+        let others = LoneCore.voters.dropFirst()
+        let preVote = PreVoteReply(term: Term(1), isGranted: true)
+        // These steps bypass the instant disk, so the new term is not durable.
+        var effects = Effects()
+        lone.core.step(
+            .received(.preVoteReply(preVote), from: others[1]), at: lone.now, into: &effects)
+        for voter in others {
+            let grant = Event.receivedPromise(.voteGranted(VoteGranted(term: Term(1))), from: voter)
+            lone.core.step(grant, at: lone.now, into: &effects)
+        }
+        #expect(lone.core.role == .candidate)
     }
 
     // Read rounds leave as heartbeats, at the pace of round trips; no heartbeat interval has passed.
