@@ -80,6 +80,24 @@ struct DurableMachineTests {
         #expect(try await groups[0].start().rows == [0])
     }
 
+    @Test(arguments: [["machine"], ["machine", "machine.complete"]])
+    func `a member without its log keeps its files, and starts once they are moved away`(
+        kept: [String]
+    ) async throws {
+        let (group, withoutLog) = (try makeGroup(), try makeGroup())
+        let node = try group.start()
+        for number in 1...3 { try await node.insert(number) }
+        try await group.stop()
+        let path = withoutLog.path()
+        try Files.makeDurableDirectory(path)
+        for name in kept { try Files.rename("\(group.path())/\(name)", to: "\(path)/\(name)") }
+        let error = await #expect(throws: RaftError.self) { try await withoutLog.make().run() }
+        #expect(error?.code == .directoryUnusable && !Files.exists(path + "/identity"))
+        #expect(try FileRows(directory: path + "/machine", probe).contents.rows.count == 3)
+        try Files.rename(path + "/machine", to: path + "/given-up")
+        #expect(try await withoutLog.start().rows == [])
+    }
+
     @Test func `an error stops the member and never becomes a reply`() async throws {
         let group = try makeGroup()
         let node = try group.start()

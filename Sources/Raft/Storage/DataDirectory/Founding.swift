@@ -53,6 +53,7 @@ package struct Founding: Hashable, Sendable {
     {
         guard let bytes = try contents(in: fileSystem) else {
             try requireUnused(fileSystem)
+            try requireNoDatabase(fileSystem)
             return nil
         }
         let founding = try decodeAny(bytes)
@@ -125,6 +126,25 @@ package struct Founding: Hashable, Sendable {
             path, at: 0,
             "it is missing, although there is a log (\(Storage.segmentPath(first)))"
                 + (hasBackup ? ". If DisasterRecovery was interrupted, run it again" : ""))
+    }
+
+    /// Throws if a durable state machine's files are left without a log. They may be the only copy, and a new member
+    /// would delete them.
+    private static func requireNoDatabase(_ fileSystem: any FileSystem) throws(RaftError) {
+        let names: [String]
+        do throws(FileError) {
+            names = try fileSystem.list(DurableLocation.name)
+        } catch {
+            guard error.reason == .notFound else { throw RaftError(error) }
+            return
+        }
+        // The root of a new volume has this directory.
+        guard names.contains(where: { $0 != "lost+found" }) else { return }
+        throw RaftError(
+            .directoryUnusable,
+            "\(fileSystem.location)/\(DurableLocation.name) holds a state machine's files, but there is no log. "
+                + "Nothing was changed. Restore or mount the rest of the data directory. To give up those files "
+                + "instead, move them away")
     }
 
     private func encoded() -> [UInt8] {

@@ -122,6 +122,7 @@ extension Backup {
         defer { Storage.unlock(directory) }
         let taken = [
             Founding.path, Storage.logDirectory, SnapshotStore.directory, ValueDirectory.name,
+            DurableLocation.marker,
         ]
         let names = try attempt { () throws(FileError) in try directory.list("") }
         if let name = names.first(where: taken.contains) {
