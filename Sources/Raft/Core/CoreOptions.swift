@@ -10,7 +10,7 @@ public struct CoreOptions: Sendable, Hashable {
     public var electionTimeoutMinimum: Interval = .milliseconds(300)
     /// The longest election timeout. Timeouts are chosen uniformly between the minimum and this.
     ///
-    /// A leader steps down after this long without contact from a majority.
+    /// A leader steps down after this long without contact from a majority, unless they may be applying a slow entry.
     public var electionTimeoutMaximum: Interval = .milliseconds(600)
     /// The delay before a follower starts a pre-vote after its connection from the leader breaks.
     public var electionDelayAfterDisconnect: ClosedRange<Interval> =
@@ -25,7 +25,7 @@ public struct CoreOptions: Sendable, Hashable {
     ///
     /// Only leases depend on this value. It must be the same on all members.
     public var clockDrift = 10_000
-    /// The maximum bytes of entries in one append message. A message holds at least one entry.
+    /// The maximum bytes of entries in one append message. A longer entry is sent alone.
     public var appendBytes = 256 << 10
     /// The maximum number of unacknowledged append messages per follower.
     ///
@@ -35,7 +35,8 @@ public struct CoreOptions: Sendable, Hashable {
     public var inflightMessages = 256
     /// The maximum bytes of unacknowledged entries per follower.
     public var inflightBytes = 16 << 20
-    /// The leader sends a follower more entries only while fewer than this many bytes wait for that follower's disk.
+    /// Once this many bytes wait for a follower's disk, its entries count as in flight until they are synced, rather than
+    /// until they are received. So the leader soon stops sending more.
     public var unwrittenBytes = 64 << 20
     /// The maximum number of reads that may wait for leadership to be confirmed.
     public var waitingReads = 16_384
@@ -47,7 +48,7 @@ public struct CoreOptions: Sendable, Hashable {
     /// Creates the default options.
     public init() {}
 
-    /// Sets the minimum election timeout and scales the related timings as in the defaults.
+    /// Sets the minimum election timeout, the maximum to twice that, and the heartbeat interval to a fifth of it.
     /// - Parameter minimum: The minimum election timeout. Use the same value on all members.
     public mutating func setElectionTimeout(_ minimum: Interval) {
         electionTimeoutMinimum = minimum

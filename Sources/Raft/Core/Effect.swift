@@ -15,7 +15,7 @@ package enum Event: Sendable {
     /// Append new entries to the log. Only a leader that is not transferring leadership may get this event.
     case append([EntryStub])
     /// A local read needs a read index. Its id comes back in ``Effect/readable(_:at:)`` or
-    /// ``Effect/readRefused(_:)``.
+    /// ``Effect/readRefused(_:)``. If the leader steps down first, there is only ``Effect/readsLost``.
     case read(UInt64)
     /// Entries for a follower were read back from disk.
     case fetched(MemberID, from: LogIndex, through: LogIndex, byteCount: Int)

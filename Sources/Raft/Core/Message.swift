@@ -2,7 +2,8 @@
 
 /// A message between the cores of two members.
 ///
-/// Every message carries its sender's term, except for pre-vote requests and granted pre-votes.
+/// Pre-vote requests and granted pre-votes carry the term of the prospective election. All other messages, including
+/// refused pre-votes, carry their sender's term.
 ///
 /// Messages that vouch for state on the sender's disk have their own type: see ``Promise``.
 package enum Message: Sendable, Hashable {

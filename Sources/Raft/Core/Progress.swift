@@ -33,8 +33,9 @@ package struct Progress: Sendable {
     var promisedRound: UInt64 = 0
     /// The newest heartbeat round whose reply showed entries that the follower had received but not synced.
     ///
-    /// Only in such a reply is the reported durable index also an upper bound on what the follower has synced. After a
-    /// restart of the follower, other replies may report less than is on its disk.
+    /// A reply reports the lower of two indexes: the last entry known to match the leader's log, and the last synced
+    /// entry. So only such a reply shows exactly how far the follower has synced. Other replies may report less than is
+    /// on its disk, because a restart resets the first index.
     var unsyncedRound: UInt64 = 0
     /// True while entries for this follower are being read from disk.
     package var isFetching = false

@@ -56,7 +56,8 @@ extension RaftCore {
                 : leadership.position(of: member).map { leadership.progress[$0].lastContact }
                     ?? .zero
         }
-        // CheckQuorum: step down if a majority has not replied within the maximum election timeout (§6.2).
+        // CheckQuorum: step down if a majority has not replied within the maximum election timeout (§6.2),
+        // unless they may be applying a slow entry.
         if now - heard >= options.electionTimeoutMaximum, now >= busyUntil {
             becomeFollower(of: nil, at: now, into: &effects)
             return
@@ -98,7 +99,7 @@ extension RaftCore {
             "the leader must track every member of the configuration")
     }
 
-    /// The number of removed members that the leader still replicates to.
+    /// The number of removed members that the leader still replicates to, plus one if it is removed itself.
     package var removedFollowerCount: Int {
         guard let count = leadership?.progress.count else { return 0 }
         return max(0, count + 1 - configuration.members.count)

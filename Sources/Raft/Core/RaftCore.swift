@@ -50,8 +50,8 @@ package struct RaftCore: Sendable {
 
     var random: SplitMix64
     var electionDeadline: MonotonicTime
-    /// Until this time, a connected member may be silent because it is applying a slow entry (``LongEntry``). The only
-    /// effect is to delay elections.
+    /// Until this time, a connected member may be silent because it is applying a slow entry (``LongEntry``). That
+    /// delays elections, and keeps a leader from stepping down because its majority is silent.
     var busyUntil: MonotonicTime = .zero
     /// True while this member is degraded, that is, held back by a slow disk, slow applying or bad links. It then lets
     /// a few election timeouts pass before it campaigns, so that a healthy member can win.
