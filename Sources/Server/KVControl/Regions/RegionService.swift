@@ -217,7 +217,13 @@ final class RegionService {
             if let record, record.phase == .primary, record.formerPrimaries.isEmpty {
                 return update(RegionStatus(record))
             }
-            return askLeader(nil) { [weak self] in self?.learn($0) }
+            return askLeader(nil) { [weak self] reply in
+                guard let self else { return }
+                learn(reply)
+                // Installing the new primary's copy disconnects subscribers, so they must hear of the switch before.
+                if record?.phase == .yielding { schedule(in: 10) }
+                if record?.phase == .copying { schedule(in: 100) }
+            }
         }
         guard !exchange(&isReviewing, with: true) else { return }
         // A read runs between entries.
