@@ -21,6 +21,7 @@ import wire
 from cluster import Cluster, expect, wait_until
 from script import run, say
 from sharded import Sharded, expect_equal, expect_error, expect_reply, pipeline
+from usage import cpu_seconds
 
 TIMEOUT = 120
 #: So many rounds of commands have to end during one query.
@@ -30,17 +31,22 @@ QUERY = ["FT.AGGREGATE", "i", "*", "LOAD", 1, "@n", *STEPS, "FILTER", "@n >= 0"]
 QUERY += ["GROUPBY", 0, "REDUCE", "COUNT", 0, "AS", "count"]
 
 
-def fill(connection):
+def fill(connection, members):
     """Adds documents until the query is long in this build, and returns its reply."""
     expect_reply(connection, "FT.CREATE i PREFIX 1 d: SCHEMA n NUMERIC", "OK")
+
+    def clocks():
+        # On a busy machine, a query with little work is slow too, but only while the load lasts.
+        return time.monotonic(), sum(cpu_seconds(member.process.pid) for member in members)
+
     count = 0
     while True:
         numbers = range(count, count + count // 2 + 200)
         pipeline(connection, [["HSET", f"d:{number}", "n", number] for number in numbers])
-        count, start = numbers.stop, time.monotonic()
+        count, start = numbers.stop, clocks()
         reply = connection.call(*QUERY)
         expect_equal(int(reply[1][1]), count, "the number of documents")
-        if time.monotonic() - start > 1.5:
+        if all(now - before > 1.5 for now, before in zip(clocks(), start, strict=True)):
             return reply
 
 
@@ -56,7 +62,7 @@ def expect_service(reader, others, expected):
 
 def check(connect, members):
     with connect(members[0]) as reader, connect(members[0]) as near, connect(members[1]) as far:
-        expected = fill(reader)
+        expected = fill(reader, members)
         say("commands end during a query")
         reader.send(*QUERY)
         expect_service(reader, [near], expected)
