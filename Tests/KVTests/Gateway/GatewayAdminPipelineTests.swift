@@ -49,10 +49,10 @@ import Testing
         #expect(many.batches == one.batches && many.reads == one.reads)
     }
 
-    @Test func `share a read among at most four INFO in a row`() {
+    @Test func `share a read among at most eight INFO in a row`() {
         let one = run(["INFO cluster"])
-        let many = run(Array(repeating: "INFO cluster", count: 9))
-        #expect(many.answer == Array(repeating: one.answer, count: 9).joined(separator: "|"))
+        let many = run(Array(repeating: "INFO cluster", count: 17))
+        #expect(many.answer == Array(repeating: one.answer, count: 17).joined(separator: "|"))
         #expect(many.reads == 3 * one.reads)
     }
 

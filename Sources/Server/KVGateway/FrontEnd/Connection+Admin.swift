@@ -30,7 +30,7 @@ extension Connection {
 
     /// Sends `INFO` in the same way. It changes nothing, so a few in a row may be in flight, and share a round trip.
     func askInfo(_ arguments: RequestArguments) -> Step {
-        let limit: Int32 = lastInfoReply == replies.lastNumber ? 4 : 1
+        let limit: Int32 = lastInfoReply == replies.lastNumber ? 8 : 1
         guard replies.adminCounts.all < limit, limitedOutputBytes < context.options.assuredBytes
         else { return .wait }
         calls.note(.asked)
