@@ -102,7 +102,7 @@ final class GroupService: ShardObserver {
         memory.beginIteration()
         if group != .directory {
             clock.align(backEnd, with: switchboard.directoryClock)
-        } else if backEnd.member.view.routing != nil {
+        } else if backEnd.member.view.shards != nil {
             clock.publish(to: switchboard.directoryClock, from: backEnd)
         }
         for message in messages { receive(message) }

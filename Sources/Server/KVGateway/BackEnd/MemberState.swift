@@ -32,7 +32,9 @@ package final class MemberState {
     private(set) var nodeName: String?
     package private(set) var view: MemberView
     /// The start of the current iteration.
-    private(set) var time: MonotonicTime
+    private(set) var time: MonotonicTime { didSet { now = time.nanoseconds / 1_000_000 } }
+    /// ``time`` in milliseconds. It is stored, so that other modules read it without a call in every iteration.
+    package private(set) var now: UInt64
     /// The time of the log at that moment, in milliseconds.
     package private(set) var logTime: Int64 = 0
     /// The store's time at that moment, in which it keeps deadlines.
@@ -74,15 +76,13 @@ package final class MemberState {
         self.clients = clients
         self.counter = counter
         time = now
+        self.now = now.nanoseconds / 1_000_000
         startedAt = now.nanoseconds / 1_000_000
         diagnostics = Diagnostics(at: now.nanoseconds / 1_000_000)
         view = MemberView(
             password: options.password, passwordAlias: options.passwordAlias,
             maximumClients: options.maximumClients, machineVersion: options.machineVersion)
     }
-
-    /// ``time`` in milliseconds.
-    package var now: UInt64 { time.nanoseconds / 1_000_000 }
 
     package var isHalted: Bool { view.haltError != nil }
     /// True for a healthy follower. It watches no other member of its group, and an election refreshes its status at once.

@@ -13,7 +13,9 @@ package final class GroupCalls: MemberCalls {
     private let switchboard: Switchboard
     private var lastNumber: UInt64
     /// By deadline.
-    private var pending: [Call] = []
+    private var pending: [Call] = [] { didSet { nextTimeout = pending.first?.deadline ?? .max } }
+    /// In milliseconds. It is stored, so that other modules read it without a call in every iteration.
+    package private(set) var nextTimeout: UInt64 = .max
 
     private struct Call {
         let number: UInt64
@@ -34,9 +36,6 @@ package final class GroupCalls: MemberCalls {
         self.switchboard = switchboard
         lastNumber = seed
     }
-
-    /// In milliseconds.
-    package var nextTimeout: UInt64 { pending.first?.deadline ?? .max }
 
     /// The node to which a group's commands go; nil if none is reachable.
     package func node(of group: GroupNumber) -> MemberID? {
