@@ -243,8 +243,6 @@ extension RaftCore {
             receive(request, from: sender, at: now, into: &effects)
         case .voteGranted(let grant):
             guard isCurrent(grant.term, at: now, into: &effects) else { return }
-            // Vote requests leave only once the term is on disk, so an earlier grant answers none of them.
-            guard durability.isTermDurable else { return }
             countVote(of: sender, as: .candidate, at: now, into: &effects)
         case .appendAccepted(let acceptance):
             guard isCurrent(acceptance.term, at: now, into: &effects) else { return }
