@@ -203,6 +203,8 @@ OVERRIDES: dict[str, Case] = {
     "multi": Case("MULTI ; EXEC"),
     "exec": Case("MULTI ; [ INCR @number ; ] EXEC"),
     "discard": Case("MULTI ; [ INCR @number ; ] DISCARD", may_be_empty=True),
+    # Valkey skips a WATCH of a watched key, and every WATCH once such a key has changed.
+    "watch": Case("WATCH @hash @hash2 ; UNWATCH"),
     "unwatch": Case("WATCH @short ; UNWATCH"),
 }
 
