@@ -15,12 +15,13 @@ extension Peer: WireCodable {
 }
 
 extension MemberID: WireCodable {
-    /// Reads 8 bytes.
+    /// Reads a member id that is stored as a little-endian 64-bit integer.
+    /// - Throws: If the bytes are missing, or the number is not a valid member id.
     public init(from reader: inout ByteReader) throws(DecodingFailure) {
         self = try Identity.member(from: &reader)
     }
 
-    /// Writes 8 bytes.
+    /// Writes the member id as a little-endian 64-bit integer.
     public func write(to writer: inout ByteWriter) { writer.write(UInt64(rawValue)) }
 }
 
@@ -41,7 +42,7 @@ extension Configuration.Change: WireCodable {
 }
 
 extension Configuration: WireCodable {
-    /// Reads the members, the voters, the joining members, the pending change and the highest id.
+    /// Reads the members, the voters, the joining members, the pending change and the highest member id ever assigned.
     /// - Throws: If the bytes are malformed or describe an invalid configuration.
     public init(from reader: inout ByteReader) throws(DecodingFailure) {
         let offset = reader.position

@@ -9,18 +9,18 @@
 public struct Configuration: Sendable, Hashable {
     /// All members and their transport addresses, sorted by id.
     public let members: [Peer]
-    /// The voters, sorted by id.
+    /// The voters, sorted by id. While ``change`` is pending, these are the old voters, and it holds the new ones.
     public let voters: [MemberID]
     /// The learners that become voters as soon as they have caught up, sorted by id.
     public let joining: [MemberID]
-    /// The pending change, or `nil` if no voters are being replaced.
+    /// The members and voters that the group is changing to, or `nil` if no voters are being replaced.
     public let change: Change?
     /// The highest id that any member has ever had. New members get higher ids, so no id is reused.
     package let highestID: UInt16
 
     /// A membership change in progress that replaces voters.
     public struct Change: Sendable, Hashable {
-        /// The members after the change, sorted by id.
+        /// All members after the change, both voters and learners, sorted by id.
         public let members: [MemberID]
         /// The voters after the change, sorted by id.
         public let voters: [MemberID]
@@ -140,8 +140,10 @@ public struct Configuration: Sendable, Hashable {
 }
 
 extension Configuration: CustomStringConvertible {
-    /// The voters, learners and pending changes, such as
-    /// `1, 2 (learning: 3), and 4 once caught up`.
+    /// A summary of the voters, learners and pending changes.
+    ///
+    /// For example, `1, 2 (learning: 3), and 4 once caught up` means that members 1 and 2 are voters, member 3 is a
+    /// learner, and member 4 is a learner that becomes a voter once it has caught up.
     public var description: String {
         func list(_ members: [MemberID]) -> String {
             members.map(\.description).joined(separator: ", ")

@@ -6,7 +6,8 @@ public struct CoreOptions: Sendable, Hashable {
     public var heartbeatInterval: Interval = .milliseconds(60)
     /// The shortest time without contact from the leader before a follower starts a pre-vote.
     ///
-    /// The value must be at least four heartbeat intervals.
+    /// The value must be at least four heartbeat intervals. If the leader's connection breaks, the follower may start
+    /// sooner: see ``electionDelayAfterDisconnect``.
     public var electionTimeoutMinimum: Interval = .milliseconds(300)
     /// The longest election timeout. Timeouts are chosen uniformly between the minimum and this.
     ///
@@ -27,16 +28,18 @@ public struct CoreOptions: Sendable, Hashable {
     public var clockDrift = 10_000
     /// The maximum bytes of entries in one append message. A longer entry is sent alone.
     public var appendBytes = 256 << 10
-    /// The maximum number of unacknowledged append messages per follower.
+    /// The maximum number of append messages in flight to one follower.
     ///
-    /// Batching happens at the disk, which covers all pending entries with one sync. Delaying
-    /// appends to form larger messages (a limit of 2) cost 15 % of throughput with 50 connections
-    /// on one machine, and gained nothing with pipelining.
+    /// The default is high, so that the leader sends new entries without delay. Entries are still batched at the disk,
+    /// which covers all pending entries with one sync. A limit of 2, which forces larger messages, reduced throughput
+    /// by 15 % with 50 client connections on one machine. It gained nothing when clients pipelined their commands.
     public var inflightMessages = 256
-    /// The maximum bytes of unacknowledged entries per follower.
+    /// The bytes of entries in flight to one follower at which the leader stops sending more.
+    ///
+    /// Entries are in flight until the follower reports that it has received them. See also ``unwrittenBytes``.
     public var inflightBytes = 16 << 20
-    /// Once this many bytes wait for a follower's disk, its entries count as in flight until they are synced, rather than
-    /// until they are received. So the leader soon stops sending more.
+    /// Once this many bytes wait for a follower's disk, its entries count as in flight until they are synced, rather
+    /// than until they are received. So the leader soon stops sending more.
     public var unwrittenBytes = 64 << 20
     /// The maximum number of reads that may wait for leadership to be confirmed.
     public var waitingReads = 16_384
@@ -56,7 +59,10 @@ public struct CoreOptions: Sendable, Hashable {
         heartbeatInterval = Interval(nanoseconds: minimum.nanoseconds / 5)
     }
 
-    /// Returns when the heartbeat after one at `now` is due: at most one interval later.
+    /// Returns when the next periodic heartbeat is due, after one at `now`.
+    ///
+    /// That is one interval later. With ``alignsHeartbeats``, it is the next multiple of the interval, which may be
+    /// sooner.
     func heartbeatDeadline(after now: MonotonicTime) -> MonotonicTime {
         guard alignsHeartbeats else { return now + heartbeatInterval }
         let interval = heartbeatInterval.nanoseconds

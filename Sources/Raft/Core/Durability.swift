@@ -6,7 +6,9 @@
 /// requests complete in token order. A ``Promise`` whose state is not on disk yet is stored here with a token, and is
 /// released only when that request has completed.
 package struct Durability: Sendable {
-    /// What a persist request changes besides the log.
+    /// Whether a persist request writes a new term or a new vote.
+    ///
+    /// ``Durability`` uses it to remember which disk write a message that reports the term or the vote must wait for.
     package enum HardStateChange: Sendable {
         case nothing
         /// A vote in the current term.

@@ -2,7 +2,6 @@
 
 /// An input to the core.
 package enum Event: Sendable {
-    /// A message arrived.
     case received(Message, from: MemberID)
     /// A vote request, granted vote or append acceptance arrived. Its sender had persisted the state behind it.
     case receivedPromise(Promise, from: MemberID)
@@ -29,10 +28,11 @@ package enum Event: Sendable {
     case transferLeadership(to: MemberID?)
     /// Stop leading, so that the others elect a leader.
     case resign
-    /// Tell a follower of the commit index now.
+    /// Asks the core, if it is the leader, to send a follower a ``CommitNotice`` with the current commit index, so that
+    /// the follower need not wait for the next heartbeat.
     case announceCommit(to: MemberID)
-    /// Tell a follower, whose client waits for a commit, how far the leader has synced its log, so that the follower
-    /// can commit by itself. It has no effect unless the leader and that follower are a majority.
+    /// Asks the core to tell a follower, whose client waits for a commit, how far the leader has synced its log. The
+    /// follower can then commit by itself. The event has no effect unless the leader and that follower are a majority.
     case announceSync(to: MemberID, through: LogIndex)
     /// A new connection to a member is open. Messages that were sent on the previous one may have been lost.
     case connected(MemberID)
@@ -95,12 +95,12 @@ package enum Effect: Sendable, Hashable {
 
 /// A request to write the term, the vote and changes of the log to disk as one unit.
 package struct PersistRequest: Sendable, Hashable {
-    /// The sequence number of the request.
+    /// The sequence number of this disk write. Pass it to ``Event/persisted(through:)`` once the write is synced.
     package let token: UInt64
     package let hardState: HardState
     /// The first index to delete from the log before appending; nil if nothing is deleted.
     package let truncateFrom: LogIndex?
-    /// Entries to append.
+    /// The indexes of the entries to append to the log on disk; empty if there are none. The caller holds the entries.
     package let appended: Range<LogIndex>
 }
 

@@ -3,7 +3,9 @@
 /// The state that only a leader has. It is created when the member wins an election, and discarded when it steps
 /// down.
 package struct Leadership: Sendable {
-    /// The replication state of every other member, sorted by id. It includes removed members that still respond.
+    /// The replication state of every other member, sorted by id.
+    ///
+    /// It includes removed members that still respond. They keep getting entries, so that they learn of their removal.
     package internal(set) var progress: [Progress]
     var heartbeatDeadline: MonotonicTime
     var reads = ReadRounds()
@@ -110,8 +112,9 @@ struct ReadRounds: Sendable {
 
     /// The voters that replied first after the last broadcast heartbeat: just enough for a majority with the leader.
     ///
-    /// Heartbeats that confirm reads go only to these voters. Replies from the others would arrive too late to matter,
-    /// and would cost extra messages.
+    /// Heartbeats that confirm reads go only to these voters at first. Replies from the others would arrive too late to
+    /// matter, and would cost extra messages. With leases, or while this list is incomplete, the heartbeats go to all
+    /// followers.
     var fastestFollowers: [MemberID] = []
     /// When to send the current heartbeat round to all followers, if the fastest ones have not answered it by then; nil
     /// if no round waits for the fastest followers alone.

@@ -5,7 +5,8 @@
 /// Pre-vote requests and granted pre-votes carry the term of the prospective election. All other messages, including
 /// refused pre-votes, carry their sender's term.
 ///
-/// Messages that vouch for state on the sender's disk have their own type: see ``Promise``.
+/// Vote requests, granted votes and acknowledgments of entries have their own type, ``Promise``, because they vouch for
+/// a vote or for entries on the sender's disk. A `Message` needs at most the sender's term to be on disk.
 package enum Message: Sendable, Hashable {
     case preVoteRequest(PreVoteRequest)
     case preVoteReply(PreVoteReply)
@@ -89,7 +90,6 @@ package struct PreVoteRequest: Sendable, Hashable {
     package var logEnd: LogEnd
 }
 
-/// The answer to a pre-vote request.
 package struct PreVoteReply: Sendable, Hashable {
     /// The prospective term if the pre-vote is granted. Otherwise the voter's own term, so that a sender that is
     /// behind learns of it.
@@ -176,8 +176,11 @@ package struct ReadIndexRequest: Sendable, Hashable {
     package var term: Term
     /// The id that the sender has given to this batch of reads. The reply repeats it.
     package var id: UInt64
-    /// Whether the leader may reply with a ``SyncNotice``, which lets the follower commit by itself, instead of a
-    /// committed read index. On the wire, this is a flag in the frame header.
+    /// True if the follower accepts a ``SyncNotice`` as the reply to this request for a read index.
+    ///
+    /// The notice carries a read index that the leader has synced, but does not yet know to be committed. The follower
+    /// commits that index by itself once it has synced that far too. If this is false, the leader replies only with a
+    /// committed index. On the wire, this is a flag in the frame header.
     package var takesSyncNotice: Bool
 
     static var syncNoticeFlag: UInt16 { 128 }

@@ -2,7 +2,7 @@
 
 /// The leader's replication state for one follower.
 ///
-/// Invariant: `match < next`.
+/// Invariant: `match < next`. The match index decreases only if the follower has lost entries that it acknowledged.
 package struct Progress: Sendable {
     /// How the leader sends entries to a follower.
     package enum Mode: Sendable, Hashable {
@@ -31,13 +31,14 @@ package struct Progress: Sendable {
     package var confirmedRound: UInt64 = 0
     /// The newest heartbeat round that the follower has answered with a lease promise.
     var promisedRound: UInt64 = 0
-    /// The newest heartbeat round whose reply showed entries that the follower had received but not synced.
+    /// The newest heartbeat round in whose reply the follower's `received` index was higher than its `durable` index.
     ///
-    /// A reply reports the lower of two indexes: the last entry known to match the leader's log, and the last synced
-    /// entry. So only such a reply shows exactly how far the follower has synced. Other replies may report less than is
-    /// on its disk, because a restart resets the first index.
+    /// Only such a reply shows exactly how far the follower has synced. The follower caps `durable` at `received`, and
+    /// a restart resets `received`. So if the two are equal, more entries may be on its disk. The leader uses this
+    /// round to prove, for a read, that the follower cannot have committed entries by itself.
     var unsyncedRound: UInt64 = 0
-    /// True while entries for this follower are being read from disk.
+    /// True while entries for this follower are being read from disk. Meanwhile, the leader sends it no other entries
+    /// and starts no other read for it.
     package var isFetching = false
 
     /// The number of the current attempt to find where the two logs diverge.
@@ -48,7 +49,8 @@ package struct Progress: Sendable {
     private var inflight = Queue<Inflight>()
     /// The bytes of entries in flight, including those of a probe.
     private var inflightBytes = 0
-    /// The last index that had been sent to the follower when the latest periodic heartbeat left.
+    /// The last index that had been sent to the follower when the latest periodic heartbeat left. One interval later,
+    /// it becomes `sentBeforePreviousHeartbeat`, which is used to detect lost append messages.
     private var sentBeforeHeartbeat: LogIndex = .zero
     /// The last index that had been sent to the follower when the periodic heartbeat before the latest one left.
     private var sentBeforePreviousHeartbeat: LogIndex = .zero
@@ -156,9 +158,13 @@ package struct Progress: Sendable {
             "an empty window must count no bytes")
     }
 
-    /// Handles a rejected append message: returns to probing at `resumption`, but not before the entry after the match
-    /// index.
+    /// Handles a rejected append message: returns to probing at `resumption` or `index`, whichever is lower.
+    ///
+    /// Probing always starts after the match index. If `index` is at or below the match index, the follower has lost
+    /// entries that it acknowledged, so the match index is first lowered to before `resumption`.
+    /// - Parameter index: The previous index of the rejected message.
     /// - Parameter attempt: The attempt number of the rejected message.
+    /// - Parameter resumption: The index after the last entry that the two logs may have in common.
     /// - Returns: False if the rejection is stale, and was ignored.
     package mutating func rejected(
         _ index: LogIndex, in attempt: UInt64, resumingAt resumption: LogIndex
@@ -220,9 +226,10 @@ package struct Progress: Sendable {
 
     /// Records the `received` index of a heartbeat reply, and restarts probing if append messages appear to be lost.
     ///
-    /// Entries count as lost if they have not arrived a whole heartbeat interval after they were sent, and the
-    /// follower has made no progress for the retransmission timeout. Counting replies would not measure that time,
-    /// because read rounds also cause heartbeat replies.
+    /// Pipelined entries count as lost if they have not arrived a whole heartbeat interval after they were sent, and
+    /// this reply shows no progress since the previous one. After a backoff, or with many bytes in flight, the follower
+    /// must also have made no progress for the retransmission timeout. A probe counts as lost after that timeout.
+    /// Counting replies would not measure these times, because read rounds also cause heartbeat replies.
     package mutating func recordReceived(
         _ received: LogIndex, interval: Interval, at now: MonotonicTime
     ) {

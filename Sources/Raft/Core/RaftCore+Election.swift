@@ -12,8 +12,8 @@ extension RaftCore {
     /// True if this member must assume that there is a working leader, and so supports no election (§6.2, §9.6).
     ///
     /// That is the case if it is the leader, is bound by a lease promise, or has heard from the leader within the
-    /// minimum election timeout. While the leader may be applying a slow entry, which delays its heartbeats, a contact
-    /// of any age counts.
+    /// minimum election timeout. A contact of any age counts until ``busyUntil``, which is set when this member applies
+    /// a slow entry. The leader may be applying the same entry, which delays its heartbeats.
     private func isLeaderAlive(at now: MonotonicTime) -> Bool {
         if role == .leader || now < promisedUntil { return true }
         guard let contact = leaderContact else { return false }

@@ -173,8 +173,9 @@ extension RaftCore {
             } else if progress.mode == .replicate {
                 return
             }
-            // If the next index is past the end of the log, this is an empty probe that only checks whether the logs
-            // match.
+            // Send the entries after `previous`, up to and including `through`. Their size is the difference between
+            // the bytes that follow each of the two indexes. If the next index is past the end of the log, there are no
+            // entries, and the message is an empty probe that only checks whether the logs match.
             let previousBytes = sizes.byteCount(after: previous)
             send(
                 through, byteCount: previousBytes - sizes.byteCount(after: through),

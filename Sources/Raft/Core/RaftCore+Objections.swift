@@ -4,8 +4,8 @@
 // could have sent. So a faulty or unknown peer cannot crash this process, or make it persist state that would prevent
 // its next start. This is not Byzantine fault tolerance: a peer that sends plausible lies can still do harm.
 extension RaftCore {
-    /// The most by which a peer's term may plausibly exceed this member's. Such a gap would take years
-    /// of back-to-back elections.
+    /// The most by which a peer's term may plausibly exceed this member's. Such a gap would take years of back-to-back
+    /// elections, so a message with a larger gap is rejected as corrupt.
     static let maximumTermGap: UInt64 = 1 << 32
     /// The most by which a peer's index may plausibly exceed this member's last index. Such a gap would
     /// take decades of writes.

@@ -119,7 +119,11 @@ extension RaftCore {
     }
 
     /// Keeps this member from voting while a lease promise that it may have made before its restart could still run.
-    /// - Parameter length: The recorded length of its lease promises. Releases before 0.5.0 recorded none.
+    ///
+    /// The member waits for `length` or the minimum election timeout, whichever is longer. A sole voter does not wait,
+    /// and neither does a member in term zero, which has never had a leader.
+    /// - Parameter length: The length of its lease promises as recorded on disk, or zero if none is recorded. Releases
+    ///   before 0.5.0 made promises without recording their length.
     mutating func restoreLeasePromise(lasting length: Interval, at now: MonotonicTime) {
         guard term > .zero, configuration.voters != [id] else { return }
         promisedUntil = now + max(length, options.electionTimeoutMinimum)
@@ -138,6 +142,9 @@ extension RaftCore {
     }
 
     /// Answers the reads whose heartbeat round a majority has confirmed.
+    ///
+    /// A read whose index is not committed yet keeps waiting, unless the replies prove that no follower can have
+    /// committed beyond the leader's commit index. In that case, the read gets the commit index.
     mutating func confirmReads(at now: MonotonicTime, into effects: inout Effects) {
         // Move the value out of `self`, so that mutating it does not copy its arrays.
         guard

@@ -34,7 +34,8 @@ package struct RaftCore: Sendable {
     package internal(set) var matched: LogIndex = .zero
     /// The highest index that the current leader has announced as synced to its disk.
     var leaderSynced: LogIndex = .zero
-    /// The peers whose older release does not support ``SyncNotice``, with which followers commit by themselves.
+    /// The peers whose older release does not support ``SyncNotice``, with which followers commit by themselves. While
+    /// the configuration contains any of them, the leader sends sync notices to no member.
     var olderPeers: [MemberID] = []
     /// Whether leases are enabled. The initial value is ``CoreOptions/usesLeases``.
     package internal(set) var usesLeases: Bool
@@ -53,16 +54,18 @@ package struct RaftCore: Sendable {
     /// Until this time, a connected member may be silent because it is applying a slow entry (``LongEntry``). That
     /// delays elections, and keeps a leader from stepping down because its majority is silent.
     var busyUntil: MonotonicTime = .zero
-    /// True while this member is degraded, that is, held back by a slow disk, slow applying or bad links. It then lets
-    /// a few election timeouts pass before it campaigns, so that a healthy member can win.
+    /// True while this member is degraded (by a slow disk, slow applying or bad links) and the others are a healthy
+    /// majority. It then lets a few election timeouts pass before it campaigns, so that a healthy member can win.
     var defersCampaigns: Bool = false
-    /// A member that has not heard from a leader since its start does not campaign before this time. It still votes.
+    /// A restarted member that has not heard from a leader does not campaign before this time, but it still votes. The
+    /// delay gives the application time to call ``RaftNode/limitClockStart(to:)``, which ends it.
     var campaignsFrom: MonotonicTime = .zero
-    /// The election timeouts that this member has let pass in favor of healthy members since it last knew a leader.
+    /// How many campaigns ``defersCampaigns`` has made this member skip since it last knew a leader; at most four.
     var skippedCampaigns: Int = 0
     /// The members held back by a slow disk, slow applying or bad links. Leadership is not transferred to them.
     var degradedMembers: [MemberID] = []
-    /// When this member last heard from the leader; nil if it knows no leader, or the leader's connection broke.
+    /// When this member last heard from the leader; nil if it follows no leader, or the leader's connection broke.
+    /// While the contact is recent, this member refuses pre-votes and ignores vote requests, except in a transfer.
     var leaderContact: MonotonicTime?
     /// The end of this member's lease promise. Until then it neither votes nor campaigns, except in a leadership
     /// transfer.
@@ -107,7 +110,6 @@ package struct RaftCore: Sendable {
         if options.usesLeases { promisedUntil = now + options.electionTimeoutMinimum }
     }
 
-    /// The current term.
     package var term: Term { hardState.term }
 
     /// The newest configuration in the log, which is in effect whether or not it is committed.
@@ -124,7 +126,6 @@ package struct RaftCore: Sendable {
         mayAppend && hasCommittedInTerm && configurations.newest.index <= commitIndex
     }
 
-    /// The last entry of the log.
     package var logEnd: LogEnd { LogEnd(term: log.lastTerm, index: log.lastIndex) }
 
     /// True if an entry of the current term is committed. Until then, a leader serves no reads (dissertation §6.4).

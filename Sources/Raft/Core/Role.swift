@@ -24,9 +24,9 @@ public enum Role: UInt8, Sendable, Hashable, CustomStringConvertible {
 
 /// A member's role, term and leader at one moment.
 public struct RoleState: Sendable, Hashable {
-    /// The role.
+    /// Whether the member was a follower, a pre-candidate, a candidate or the leader at that moment.
     public var role: Role
-    /// The term.
+    /// The member's current term at that moment, which is the latest term that it had seen.
     public var term: Term
     /// The leader of the term, if known.
     public var leader: MemberID?

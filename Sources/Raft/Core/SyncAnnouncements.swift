@@ -43,7 +43,11 @@ struct SyncAnnouncements: Sendable {
     }
 }
 
-// Commits by a follower. Tests/Models/follower_commit.pml is a model of these rules.
+// Sync notices, which let a follower commit entries without waiting for the leader's commit index. With three voters,
+// the leader and one other voter are a majority. So once the leader has announced that an entry of its term is on its
+// disk, a voter that has synced that entry too knows that it is committed. That saves a round trip.
+//
+// Tests/Models/follower_commit.pml is a Spin model of these rules.
 extension RaftCore {
     /// The most uncommitted bytes at which the leader still tells followers how far it has synced its log.
     ///
@@ -56,7 +60,9 @@ extension RaftCore {
 
     /// True if this leader may tell a member how far its log is synced, so that the member can commit by itself.
     ///
-    /// Among other conditions, the two must be a majority of three voters, with no membership change in progress.
+    /// The two must be voters in a committed configuration of three voters, so that they are a majority. The
+    /// configuration must have no pending change. Also, the leader must have committed an entry of its term, leases
+    /// must be off, and no member may be known to run a release without sync notices.
     func mayAnnounceSync(to member: MemberID) -> Bool {
         role == .leader && !usesLeases && configuration.voters.count == 3
             && configuration.change == nil && configurations.newest.index <= commitIndex
@@ -64,8 +70,10 @@ extension RaftCore {
             && !olderPeers.contains { configuration.contains($0) }
     }
 
-    /// True if a follower can commit through `index` by itself: the leader has told it that the leader's log is synced
-    /// that far, and the follower has synced that far too.
+    /// True if a follower can commit through `index` by itself, so that the leader need not send it a commit notice.
+    ///
+    /// That is the case if the leader has sent it a sync notice that covers `index`, and the follower has synced that
+    /// far too. Sync notices go only to a follower that forms a majority with the leader.
     func commitsByItself(_ member: MemberID, through index: LogIndex) -> Bool {
         guard leadership?.announcements[member] ?? .zero >= index,
             let position = leadership?.position(of: member)
@@ -73,8 +81,9 @@ extension RaftCore {
         return leadership?.progress[position].match ?? .zero >= index
     }
 
-    /// Tells a follower how far this leader has synced its log, at most through `awaited`, so that the follower can
-    /// commit by itself.
+    /// Tells a follower how far this leader has synced its log, so that the follower can commit by itself.
+    /// - Parameter awaited: The index of the latest commands that the follower has forwarded for its clients. No later
+    ///   entry is announced, because those clients do not need it, and reads must wait for every announced entry.
     mutating func announceSync(
         to member: MemberID, through awaited: LogIndex, into effects: inout Effects
     ) {
@@ -112,6 +121,8 @@ extension RaftCore {
     }
 
     /// Records whether a peer's release supports sync notices, with which followers commit by themselves.
+    ///
+    /// While any member of the configuration lacks that support, the leader sends sync notices to no member.
     @inline(__always)
     mutating func note(_ peer: MemberID, takesSyncNotices: Bool) {
         guard takesSyncNotices == olderPeers.contains(peer) else { return }
