@@ -126,7 +126,10 @@ package struct Durability: Sendable {
 }
 
 extension Message {
-    /// True if both messages are of the same kind, and only the newest message of that kind matters.
+    /// True if this message may replace `other`, an older held message of the same kind.
+    ///
+    /// Only the newest message matters for these kinds: pre-vote replies, vote refusals, append rejections, heartbeats,
+    /// heartbeat replies and commit notices. For any other kind, the result is false even if the two kinds are equal.
     fileprivate func isSameKind(as other: Message) -> Bool {
         switch (self, other) {
         case (.preVoteReply, .preVoteReply), (.voteRefused, .voteRefused),

@@ -74,8 +74,8 @@ package enum Effect: Sendable, Hashable {
     case fetch(from: LogIndex, for: MemberID)
     /// Send a snapshot, because the member needs entries that have been compacted.
     ///
-    /// The core does not repeat this effect while it waits, unless the member reconnects. Report the delivery with
-    /// ``Event/snapshotSent(_:through:)``.
+    /// Report the delivery with ``Event/snapshotSent(_:through:)``. Until then, the core repeats this effect only if
+    /// the member reconnects or acknowledges more entries, and still needs entries that have been compacted.
     case sendSnapshot(to: MemberID)
     /// Write and sync the hard state and log changes. Report the completion with ``Event/persisted(through:)``.
     case persist(PersistRequest)

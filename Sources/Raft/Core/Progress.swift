@@ -90,7 +90,7 @@ package struct Progress: Sendable {
     /// The last entry that the follower is known to have received, whether or not it has synced it.
     var received: LogIndex { max(match, lastReceived ?? .zero) }
 
-    /// The number of append messages in flight.
+    /// The number of pipelined append messages in flight. A probe is not counted.
     package var inflightCount: Int { inflight.count }
 
     /// True if flow control allows another append message to be sent.

@@ -120,8 +120,9 @@ extension RaftCore {
 
     /// Keeps this member from voting while a lease promise that it may have made before its restart could still run.
     ///
-    /// The member waits for `length` or the minimum election timeout, whichever is longer. A sole voter does not wait,
-    /// and neither does a member in term zero, which has never had a leader.
+    /// The member waits for `length` or the minimum election timeout, whichever is longer. This method does nothing for
+    /// a sole voter, or for a member in term zero, which has never had a leader. If ``CoreOptions/usesLeases`` is set,
+    /// those members still wait for the minimum election timeout, because the initializer sets that wait.
     /// - Parameter length: The length of its lease promises as recorded on disk, or zero if none is recorded. Releases
     ///   before 0.5.0 made promises without recording their length.
     mutating func restoreLeasePromise(lasting length: Interval, at now: MonotonicTime) {

@@ -81,8 +81,9 @@ extension RaftCore {
 
     /// Marks a follower as disconnected.
     ///
-    /// If it was the successor in a transfer, the leader picks another one, or abandons the transfer if none is
-    /// eligible.
+    /// If a leadership transfer was requested to this particular follower, the leader abandons the transfer. If the
+    /// request named no successor and the leader had picked this follower, the leader picks another one. It abandons
+    /// the transfer if no eligible successor is left.
     mutating func followerDisconnected(
         _ member: MemberID, at now: MonotonicTime, into effects: inout Effects
     ) {

@@ -358,7 +358,7 @@ extension RaftCore {
         restartElectionTimer(now)
     }
 
-    /// Sets the first election timeout after a start. A sole voter does not wait.
+    /// Sets the first election deadline. For a sole voter it is `now`, but `startPreVote` may postpone the campaign.
     private mutating func startElectionTimer(_ now: MonotonicTime) {
         guard configuration.voters != [id] else { return }
         // A new group has no leader to wait for, so its first voter campaigns early. The others use a normal timeout.
