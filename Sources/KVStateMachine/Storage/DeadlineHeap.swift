@@ -96,6 +96,7 @@ struct DeadlineHeap<Slot: DeadlineSlot> {
     /// How many deadlines are not after `now`, among the entries that `isCounted` accepts.
     /// - Complexity: O(k) for k expired entries, because the search skips the subtree below a later deadline.
     func count(dueAt now: Int64, where isCounted: (Entry) -> Bool = { _ in true }) -> Int {
+        guard let first, first.deadline <= now else { return 0 }
         var due = 0
         var open = [0]
         while let position = open.popLast() {

@@ -31,6 +31,7 @@ extension TreeNode {
             return remove(at: place, offset: offset) { _ in }
         }
         let index: Int = branch(before: key).index
+        branches[index].contents.prefetch()
         let (removed, isSparse): (Extent?, Bool) = change(index, &copied) { below, copied in
             (below.removeInner(key, &copied), below.isSparse)
         }
