@@ -57,7 +57,10 @@ public struct Configuration: Sendable, Hashable {
     /// Returns whether a member belongs to this configuration, as a voter or otherwise.
     public func contains(_ member: MemberID) -> Bool { members.contains { $0.id == member } }
 
-    /// True if the member has been removed. False for a current member, and for an id that is not assigned yet.
+    /// True if the member has been removed: it is not in this configuration, and its id is at most ``highestID``.
+    ///
+    /// A higher id may belong to a member that a later configuration adds, so it does not count as removed. If the
+    /// initial members' ids have gaps, the unused ids in those gaps do count as removed.
     func hasRemoved(_ member: MemberID) -> Bool {
         !contains(member) && member.rawValue <= highestID
     }

@@ -39,7 +39,8 @@ package struct RaftCore: Sendable {
     var olderPeers: [MemberID] = []
     /// Whether leases are enabled. The initial value is ``CoreOptions/usesLeases``.
     package internal(set) var usesLeases: Bool
-    /// False until the length of this member's lease promises is on disk. Until then, its replies carry no promise.
+    /// True if heartbeat replies may carry a lease promise. ``Member`` overwrites the initial value at startup. It
+    /// keeps the value false until the length of a promise is on disk, so that a restart cannot cut a promise short.
     var isPromiseRecorded: Bool = true
     package internal(set) var durability: Durability
     package internal(set) var sizes: EntrySizes
@@ -57,8 +58,9 @@ package struct RaftCore: Sendable {
     /// True while this member is degraded (by a slow disk, slow applying or bad links) and the others are a healthy
     /// majority. It then lets a few election timeouts pass before it campaigns, so that a healthy member can win.
     var defersCampaigns: Bool = false
-    /// A restarted member that has not heard from a leader does not campaign before this time, but it still votes. The
-    /// delay gives the application time to call ``RaftNode/limitClockStart(to:)``, which ends it.
+    /// A restarted member that has not heard from a leader does not campaign before this time, but it still votes.
+    /// After all members restart, the first leader picks the cluster time at which the group resumes. The delay lets
+    /// the application set an upper bound on that time first. Calling ``RaftNode/limitClockStart(to:)`` ends the delay.
     var campaignsFrom: MonotonicTime = .zero
     /// How many campaigns ``defersCampaigns`` has made this member skip since it last knew a leader; at most four.
     var skippedCampaigns: Int = 0
@@ -72,13 +74,12 @@ package struct RaftCore: Sendable {
     package internal(set) var promisedUntil = MonotonicTime.zero
 
     /// Creates a follower from its recovered state.
-    /// - Parameters:
-    ///   - configurations: The configurations in the snapshot and the log.
-    ///   - hardState: The recovered term and vote.
-    ///   - log: The terms of the recovered log. All of its entries must be on disk.
-    ///   - commit: The last index known to be committed.
-    ///   - window: The sizes in bytes of the newest entries, which are the ones in memory.
-    ///   - random: A generator for this core alone. It is used only for election timeouts.
+    /// - Parameter configurations: The configurations in the snapshot and the log.
+    /// - Parameter hardState: The recovered term and vote.
+    /// - Parameter log: The terms of the recovered log. All of its entries must be on disk.
+    /// - Parameter commit: The last index known to be committed.
+    /// - Parameter window: The sizes in bytes of the newest entries, which are the ones in memory.
+    /// - Parameter random: A generator for this core alone. It is used only for election timeouts.
     package init(
         id: MemberID, configurations: ConfigurationHistory, options: CoreOptions,
         hardState: HardState, log: TermIndex, commit: LogIndex = .zero, window: [Int],
@@ -137,9 +138,8 @@ package struct RaftCore: Sendable {
     }
 
     /// Handles one event.
-    /// - Parameters:
-    ///   - now: The current time. It must not decrease between calls.
-    ///   - effects: The buffer to which the resulting effects are appended.
+    /// - Parameter now: The current time. It must not decrease between calls.
+    /// - Parameter effects: The buffer to which the resulting effects are appended.
     package mutating func step(
         _ event: Event, at now: MonotonicTime, into effects: inout Effects
     ) {
