@@ -21,8 +21,8 @@ extension RaftCore {
 
     /// Starts a leadership transfer.
     ///
-    /// It does nothing if this member is not the leader, a transfer is already in progress, or no eligible successor
-    /// is responsive.
+    /// It does nothing if this member is not the leader, or a transfer is already in progress. It also does nothing if
+    /// the named successor is not an eligible, responsive voter, or, when none is named, if there is no such voter.
     /// - Parameter successor: The member that should lead; nil for the first eligible voter to have the whole log.
     mutating func transferLeadership(
         to successor: MemberID?, at now: MonotonicTime, into effects: inout Effects
