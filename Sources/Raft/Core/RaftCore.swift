@@ -59,8 +59,8 @@ package struct RaftCore: Sendable {
     /// majority. It then lets a few election timeouts pass before it campaigns, so that a healthy member can win.
     var defersCampaigns: Bool = false
     /// A restarted member that has not heard from a leader does not campaign before this time, but it still votes.
-    /// After a full restart, the first leader sets the replicated clock from wall clocks. If they are ahead, timers fire
-    /// early, so the application gets time to cap that value with ``RaftNode/limitClockStart(to:)``, which ends the delay.
+    /// A new leader stamps log entries with the time of day, so a wrong system clock would expire the application's data
+    /// early. The delay lets the application first give an upper bound on the true time. Giving one ends the delay.
     var campaignsFrom: MonotonicTime = .zero
     /// How many campaigns ``defersCampaigns`` has made this member skip since it last knew a leader; at most four.
     var skippedCampaigns: Int = 0
