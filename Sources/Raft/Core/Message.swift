@@ -5,8 +5,9 @@
 /// Pre-vote requests and granted pre-votes carry the term of the prospective election. All other messages, including
 /// refused pre-votes, carry their sender's term.
 ///
-/// Vote requests, granted votes and acknowledgments of entries have their own type, ``Promise``, because they vouch for
-/// a vote or for entries on the sender's disk. A `Message` needs at most the sender's term to be on disk.
+/// Vote requests, granted votes and acknowledgments of entries have their own type, ``Promise``, because they may have
+/// to wait until a vote or entries are on the sender's disk. A `Message` waits at most until the sender's term is on
+/// disk. ``HeartbeatReply`` and ``SyncNotice`` also report entries as synced, but only those that are already on disk.
 package enum Message: Sendable, Hashable {
     case preVoteRequest(PreVoteRequest)
     case preVoteReply(PreVoteReply)

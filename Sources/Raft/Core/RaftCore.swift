@@ -10,7 +10,7 @@
 /// effects. It knows the terms and sizes of entries, but never sees their commands.
 ///
 /// Types enforce three rules:
-/// - A message that vouches for state on disk is a ``Promise``. ``Durability`` holds it until that state is synced.
+/// - Votes, vote requests and acknowledgments are ``Promise``s. ``Durability`` holds each until its state is on disk.
 /// - A configuration takes effect when it is appended. ``ConfigurationHistory`` undoes it if the entry is truncated.
 /// - Leader-only state is in ``Leadership``, which is discarded when the leader steps down.
 package struct RaftCore: Sendable {
@@ -59,8 +59,8 @@ package struct RaftCore: Sendable {
     /// majority. It then lets a few election timeouts pass before it campaigns, so that a healthy member can win.
     var defersCampaigns: Bool = false
     /// A restarted member that has not heard from a leader does not campaign before this time, but it still votes.
-    /// A new leader stamps log entries with the time of day, so a wrong system clock would expire the application's data
-    /// early. The delay lets the application first give an upper bound on the true time. Giving one ends the delay.
+    /// A new leader stamps log entries with the time of day, so a wrong system clock would expire the application's
+    /// data early. The delay lets the application first give an upper bound on the true time. That ends the delay.
     var campaignsFrom: MonotonicTime = .zero
     /// How many campaigns ``defersCampaigns`` has made this member skip since it last knew a leader; at most four.
     var skippedCampaigns: Int = 0

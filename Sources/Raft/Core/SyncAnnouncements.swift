@@ -29,11 +29,11 @@ struct SyncAnnouncements: Sendable {
         receivers[position].index = max(receivers[position].index, index)
     }
 
-    /// True if the replies to a heartbeat round prove that no follower that was sent a sync notice had synced entries
-    /// beyond `commit` when the round began.
+    /// True if no follower can have committed entries beyond `commit` by itself when a heartbeat round began.
     ///
-    /// No follower can then have committed those entries by itself, so `commit` is a valid read index. This keeps reads
-    /// available while the followers' disks are stalled.
+    /// Only a follower that was sent a sync notice beyond `commit` could have done so. The replies of each such
+    /// follower must prove that it had not synced beyond `commit` at that time. Then `commit` is a valid read index.
+    /// This keeps reads available while the followers' disks are stalled.
     func areUnused(beyond commit: LogIndex, in round: UInt64, _ progress: [Progress]) -> Bool {
         receivers.allSatisfy { receiver in
             guard receiver.index > commit else { return true }
