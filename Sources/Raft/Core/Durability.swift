@@ -11,9 +11,9 @@ package struct Durability: Sendable {
     /// ``Durability`` uses it to remember which disk write a message that reports the term or the vote must wait for.
     package enum HardStateChange: Sendable {
         case nothing
-        /// A vote in the current term.
+        /// The write stores a vote in the current term.
         case vote
-        /// A new term, with or without a vote.
+        /// The write stores a new term, with or without a vote.
         case term
     }
 

@@ -88,8 +88,8 @@ extension RaftCore {
     ) {
         let common = log.lastIndex(
             upTo: header.previous.index, withTermAtMost: header.previous.term)
-        // The term at `common` is unknown only if that entry is compacted. A compacted entry passes the consistency
-        // check, so this happens only when the sender's term is stale. The hint then has term zero.
+        // `common` is the last index at which the two logs can still match. If that entry is compacted, its term is
+        // unknown, and the hint has term zero. Only a deposed leader can differ from a log that far back.
         var hint = LogEnd(term: .zero, index: common)
         if case .term(let term) = log.term(at: common) { hint = LogEnd(term: term, index: common) }
         sendOnceTermIsDurable(
