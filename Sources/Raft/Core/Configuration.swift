@@ -115,7 +115,7 @@ public struct Configuration: Sendable, Hashable {
     private static func reached<Value: Comparable>(
         _ voters: [MemberID], _ value: (MemberID) -> Value
     ) -> Value {
-        // There are few voters, so counting costs less than sorting a new array.
+        // For each voter's value, count the voters that have reached it. With few voters, that is faster than sorting.
         var reached: Value = value(voters[0])
         for voter in voters.dropFirst() { reached = min(reached, value(voter)) }
         for voter in voters {

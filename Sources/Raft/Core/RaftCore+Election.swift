@@ -96,7 +96,7 @@ extension RaftCore {
         of voter: MemberID, as asked: Role, at now: MonotonicTime, into effects: inout Effects
     ) {
         guard role == asked, var campaign, !campaign.votes.contains(voter) else { return }
-        // Vote requests leave only once the term is on disk, so an earlier vote answers none of them.
+        // Vote requests leave only once the term is on disk, so a vote that arrives before then answers none of them.
         guard asked != .candidate || durability.isTermDurable else { return }
         campaign.votes.append(voter)
         self.campaign = campaign

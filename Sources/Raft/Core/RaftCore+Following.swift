@@ -89,7 +89,8 @@ extension RaftCore {
         let common = log.lastIndex(
             upTo: header.previous.index, withTermAtMost: header.previous.term)
         // `common` is the last index at which the two logs can still match. If that entry is compacted, its term is
-        // unknown, and the hint has term zero. Only a deposed leader can differ from a log that far back.
+        // unknown, and the hint has term zero. That happens only if the sender is a deposed leader, which steps down
+        // at the higher term of this reply and never uses the hint.
         var hint = LogEnd(term: .zero, index: common)
         if case .term(let term) = log.term(at: common) { hint = LogEnd(term: term, index: common) }
         sendOnceTermIsDurable(

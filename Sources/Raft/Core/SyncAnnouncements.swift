@@ -51,8 +51,8 @@ struct SyncAnnouncements: Sendable {
 extension RaftCore {
     /// The most uncommitted bytes at which the leader still tells followers how far it has synced its log.
     ///
-    /// Reads would have to wait until a larger backlog is replicated, and saving one round trip no longer matters
-    /// then.
+    /// A read must wait until all entries that followers were told of are committed. With a larger backlog, that wait
+    /// costs more than the round trip that telling them saves.
     private static var maximumAnnouncedBytes: Int { 4 << 20 }
 
     /// The highest index that any member may have committed. It is valid on a leader that has committed in its term.
