@@ -202,8 +202,9 @@ package struct Progress: Sendable {
     ///
     /// The follower may still be installing the snapshot. The probe finds out when it has finished.
     package mutating func snapshotSent(through last: LogIndex) {
-        // Outside snapshot mode, the follower has requested the snapshot itself. It may have ignored all append
-        // messages while it waited, so probe again as after a reconnect.
+        // A snapshot can also be delivered outside snapshot mode: the follower may have requested it, or a late
+        // acknowledgment may have ended that mode while the snapshot was being sent. A follower that requested it may
+        // have ignored all append messages while it waited, so probe again as after a reconnect.
         guard mode == .snapshot else { return connected() }
         startProbing(at: max(last, match).next)
     }

@@ -9,11 +9,12 @@ struct Campaign: Sendable {
 // Leader election (dissertation §3.4). A pre-vote comes first (§9.6), so that a member that cannot win does not raise
 // its term and depose a working leader.
 extension RaftCore {
-    /// True if this member must assume that there is a working leader, and so supports no election (§6.2, §9.6).
+    /// True if this member must assume that there is a working leader (§6.2, §9.6). It then refuses pre-votes, and
+    /// ignores vote requests for a higher term unless they are part of a leadership transfer.
     ///
-    /// That is the case if it is the leader, is bound by a lease promise, or has heard from the leader within the
-    /// minimum election timeout. A contact of any age counts until ``busyUntil``, which is set when this member applies
-    /// a slow entry. The leader may be applying the same entry, which delays its heartbeats.
+    /// The result is true if this member is the leader, is bound by a lease promise, or has heard from the leader
+    /// within the minimum election timeout. A contact of any age counts until ``busyUntil``, which is set when this
+    /// member applies a slow entry. The leader may be applying the same entry, which delays its heartbeats.
     private func isLeaderAlive(at now: MonotonicTime) -> Bool {
         if role == .leader || now < promisedUntil { return true }
         guard let contact = leaderContact else { return false }

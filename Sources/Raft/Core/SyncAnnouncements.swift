@@ -49,10 +49,11 @@ struct SyncAnnouncements: Sendable {
 //
 // Tests/Models/follower_commit.pml is a Spin model of these rules.
 extension RaftCore {
-    /// The most uncommitted bytes at which the leader still tells followers how far it has synced its log.
+    /// The most uncommitted bytes at which the leader still announces to followers that it has synced more entries.
     ///
-    /// A read must wait until all entries that followers were told of are committed. With a larger backlog, that wait
-    /// costs more than the round trip that telling them saves.
+    /// A read must wait until all announced entries are committed. With a larger backlog, that wait costs more than the
+    /// round trip that an announcement saves. The limit does not apply to a sync notice that answers a request for a
+    /// read index, because that notice only repeats an index that the leader has already announced.
     private static var maximumAnnouncedBytes: Int { 4 << 20 }
 
     /// The highest index that any member may have committed. It is valid on a leader that has committed in its term.
