@@ -5,7 +5,8 @@
 package struct Leadership: Sendable {
     /// The replication state of every other member, sorted by id.
     ///
-    /// It includes removed members that still respond. They keep getting entries, so that they learn of their removal.
+    /// A member that this leader removes stays in the list while it responds. It keeps getting entries, so that it
+    /// learns of its removal.
     package internal(set) var progress: [Progress]
     var heartbeatDeadline: MonotonicTime
     var reads = ReadRounds()
@@ -47,11 +48,12 @@ extension [Progress] {
 
 /// A leader lease: the period in which no other leader can be elected (dissertation §6.4.1).
 ///
-/// While the lease holds, the leader serves reads without a heartbeat round.
+/// While the lease holds, the leader can serve reads without a heartbeat round.
 struct Lease: Sendable {
-    /// The heartbeat rounds that a majority has not yet answered with a lease promise, and when each was sent.
+    /// The recent heartbeat rounds that can still extend the lease, and when each was sent.
     private var sent = Queue<(round: UInt64, at: MonotonicTime)>()
-    /// The end of the lease. Until then, a majority has promised to vote for no other candidate.
+    /// The end of the lease. Until then, a majority has promised to vote for no other candidate, except in a leadership
+    /// transfer.
     private(set) var end = MonotonicTime.zero
     /// True once the leader has sent `TimeoutNow`, which disables the lease for the rest of the term.
     ///
@@ -63,7 +65,7 @@ struct Lease: Sendable {
 
     func holds(at now: MonotonicTime) -> Bool { !isRevoked && now < end }
 
-    /// Ends the leader lease until a majority answers another heartbeat round.
+    /// Ends the leader lease. A later renewal can start it again.
     mutating func expire() { end = .zero }
 
     mutating func sending(_ round: UInt64, at now: MonotonicTime) {
@@ -100,7 +102,8 @@ struct ReadRounds: Sendable {
         let origin: Origin
         /// The first heartbeat round that can confirm this read.
         let round: UInt64
-        /// The read index at the time the read arrived; nil until the leader has committed an entry of its own term.
+        /// The read index at the time the read arrived. If the leader had not committed an entry of its own term by
+        /// then, the value is nil until the first such commit, and is then set to that commit index.
         var index: LogIndex?
     }
 
@@ -110,7 +113,8 @@ struct ReadRounds: Sendable {
     var confirmed: UInt64 = 0
     var waiting = Queue<Waiting>()
 
-    /// The voters that replied first after the last broadcast heartbeat: just enough for a majority with the leader.
+    /// The voters that replied first after the last broadcast heartbeat. The list grows until they and the leader are a
+    /// majority.
     ///
     /// Heartbeats that confirm reads go only to these voters at first. Replies from the others would arrive too late to
     /// matter, and would cost extra messages. With leases, or while this list is incomplete, the heartbeats go to all

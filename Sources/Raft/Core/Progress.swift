@@ -2,11 +2,12 @@
 
 /// The leader's replication state for one follower.
 ///
-/// Invariant: `match < next`. The match index decreases only if the follower has lost entries that it acknowledged.
+/// Invariant: `match < next`. The match index decreases only if the follower rejects an append message whose previous
+/// index is at or below it.
 package struct Progress: Sendable {
     /// How the leader sends entries to a follower.
     package enum Mode: Sendable, Hashable {
-        /// The leader does not know where the two logs diverge, so it sends one message at a time.
+        /// The leader checks how far the two logs match, so it sends one message at a time.
         case probe(isAwaitingReply: Bool)
         /// The logs match through `match`, so the leader pipelines messages without waiting for replies.
         case replicate
@@ -24,8 +25,8 @@ package struct Progress: Sendable {
     package var lastContact: MonotonicTime { didSet { isDisconnected = false } }
     /// True if the follower's connection has broken since `lastContact`.
     ///
-    /// Comparing timestamps could not show which came first, because all events of one event-loop
-    /// iteration have the same time.
+    /// Comparing timestamps could not show whether the break or the last reply came first, because events of one
+    /// event-loop iteration can have the same time.
     package var isDisconnected = false
     /// The newest heartbeat round that the follower has answered. Reads wait for a majority to answer their round.
     package var confirmedRound: UInt64 = 0
@@ -37,8 +38,8 @@ package struct Progress: Sendable {
     /// a restart resets `received`. So if the two are equal, more entries may be on its disk. The leader uses this
     /// round to prove, for a read, that the follower cannot have committed entries by itself.
     var unsyncedRound: UInt64 = 0
-    /// True while entries for this follower are being read from disk. Meanwhile, the leader sends it no other entries
-    /// and starts no other read for it.
+    /// True while the leader waits for entries for this follower to be read from disk. Meanwhile, it sends the follower
+    /// no other entries. A restart of probing ends the wait, even if the read is still in progress.
     package var isFetching = false
 
     /// The number of the current attempt to find where the two logs diverge.
@@ -49,21 +50,22 @@ package struct Progress: Sendable {
     private var inflight = Queue<Inflight>()
     /// The bytes of entries in flight, including those of a probe.
     private var inflightBytes = 0
-    /// The last index that had been sent to the follower when the latest periodic heartbeat left. One interval later,
-    /// it becomes `sentBeforePreviousHeartbeat`, which is used to detect lost append messages.
+    /// The index before `next` when the latest periodic heartbeat left. In replicate mode, that is the last index sent.
+    /// One interval later, it becomes `sentBeforePreviousHeartbeat`, which is used to detect lost append messages.
     private var sentBeforeHeartbeat: LogIndex = .zero
-    /// The last index that had been sent to the follower when the periodic heartbeat before the latest one left.
+    /// The index before `next` when the periodic heartbeat before the latest one left.
     private var sentBeforePreviousHeartbeat: LogIndex = .zero
     /// The last index that the follower had received, according to its latest heartbeat reply.
     private var lastReceived: LogIndex?
     private var probeSent = MonotonicTime.zero
-    /// When the follower last reported progress, or when entries were sent with none in flight, whichever is later.
+    /// In replicate mode, when a heartbeat reply last showed a changed `received` index, or when entries were sent with
+    /// none in flight, whichever is later.
     private var lastProgress = MonotonicTime.zero
     /// The retransmission timeout, in heartbeat intervals.
     ///
-    /// Each retransmission doubles it (RFC 6298 §5.5), and each timely acknowledgment halves it. Without this
-    /// backoff, on a connection whose delay exceeds the timeout, duplicates would pile up ahead of new entries
-    /// indefinitely.
+    /// A retransmission doubles it, up to a limit (RFC 6298 §5.5). An acknowledgment of new entries halves it, unless
+    /// it is the first after a retransmission. Without this backoff, on a connection whose delay exceeds the timeout,
+    /// duplicates would pile up ahead of new entries indefinitely.
     private var retransmitIntervals: UInt64 = 1
     /// True after entries were retransmitted. The next acknowledgment may be for either transmission, so it does not
     /// shorten the retransmission timeout.
@@ -71,7 +73,7 @@ package struct Progress: Sendable {
 
     /// The upper limit of the retransmission timeout, in heartbeat intervals.
     private static let maximumRetransmitIntervals: UInt64 = 64
-    /// Each multiple of this many bytes in flight allows one more heartbeat interval for a reply.
+    /// Each multiple of this many bytes in flight allows one more heartbeat interval for a reply, before any backoff.
     ///
     /// A large entry takes long to transfer, and retransmitting it too early would only delay it further.
     private static let bytesPerInterval: UInt64 = 1 << 20
@@ -160,8 +162,8 @@ package struct Progress: Sendable {
 
     /// Handles a rejected append message: returns to probing at `resumption` or `index`, whichever is lower.
     ///
-    /// Probing always starts after the match index. If `index` is at or below the match index, the follower has lost
-    /// entries that it acknowledged, so the match index is first lowered to before `resumption`.
+    /// Probing always starts after the match index. If `index` is at or below the match index, the follower may have
+    /// lost entries that it acknowledged, so the match index is first lowered to before `resumption`.
     /// - Parameter index: The previous index of the rejected message.
     /// - Parameter attempt: The attempt number of the rejected message.
     /// - Parameter resumption: The index after the last entry that the two logs may have in common.
@@ -170,8 +172,9 @@ package struct Progress: Sendable {
         _ index: LogIndex, in attempt: UInt64, resumingAt resumption: LogIndex
     ) -> Bool {
         guard mode != .snapshot, attempt == self.attempt, index < next else { return false }
-        // The follower has lost entries that it acknowledged, so the match index has to go back. This can happen if
-        // its last write before a crash is damaged: recovery takes that for a torn write and discards it.
+        // The follower may have lost entries that it acknowledged, so the match index has to go back. This can happen
+        // if its last write before a crash is damaged: recovery takes that for a torn write and discards it. A
+        // rejection that a later acknowledgment has overtaken looks the same.
         if index <= match { match = min(match, resumption.previous) }
         startProbing(at: max(match.next, min(index, resumption)))
         return true
@@ -198,7 +201,7 @@ package struct Progress: Sendable {
         return true
     }
 
-    /// Starts to probe after `last`, once a snapshot through that index has been delivered.
+    /// Restarts probing once a snapshot through `last` has been delivered.
     ///
     /// The follower may still be installing the snapshot. The probe finds out when it has finished.
     package mutating func snapshotSent(through last: LogIndex) {

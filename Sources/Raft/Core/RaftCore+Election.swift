@@ -6,15 +6,16 @@ struct Campaign: Sendable {
     var votes: [MemberID] = []
 }
 
-// Leader election (dissertation §3.4). A pre-vote comes first (§9.6), so that a member that cannot win does not raise
-// its term and depose a working leader.
+// Leader election (dissertation §3.4). Except in a leadership transfer, a pre-vote comes first (§9.6), so that a member
+// that cannot win does not raise its term and depose a working leader.
 extension RaftCore {
     /// True if this member must assume that there is a working leader (§6.2, §9.6). It then refuses pre-votes, and
     /// ignores vote requests for a higher term unless they are part of a leadership transfer.
     ///
     /// The result is true if this member is the leader, is bound by a lease promise, or has heard from the leader
-    /// within the minimum election timeout. A contact of any age counts until ``busyUntil``, which is set when this
-    /// member applies a slow entry. The leader may be applying the same entry, which delays its heartbeats.
+    /// within the minimum election timeout and has not lost its connection since. A contact of any age counts until
+    /// ``busyUntil``, which is set when this member applies a slow entry. The leader may be applying the same entry,
+    /// which delays its heartbeats.
     private func isLeaderAlive(at now: MonotonicTime) -> Bool {
         if role == .leader || now < promisedUntil { return true }
         guard let contact = leaderContact else { return false }
@@ -32,7 +33,8 @@ extension RaftCore {
 
     /// Starts a pre-vote, which asks the voters whether this member could win an election, without raising the term.
     mutating func startPreVote(at now: MonotonicTime, into effects: inout Effects) {
-        // A campaign includes this member's vote for itself, so postpone it while a lease promise forbids voting.
+        // A campaign includes this member's vote for itself, so postpone it while a lease promise forbids voting. A
+        // restarted member may also have to wait until `campaignsFrom`.
         let earliest: MonotonicTime = max(promisedUntil, campaignsFrom)
         guard now >= earliest else {
             let delay = options.electionDelayAfterDisconnect
@@ -43,9 +45,9 @@ extension RaftCore {
         leader = nil
         leaderContact = nil
         if defersCampaigns, skippedCampaigns < 4 { return skippedCampaigns += 1 }
-        // The request goes to learners too, and is sent even if this member is not a voter. If this member was
-        // removed without knowing it, a receiver replies with a dismissal. The only members left to do so may be ones
-        // that were learners when it was removed.
+        // The request goes to learners too, and is sent even if this member is not a voter. If this member was removed
+        // without knowing it, a receiver that has committed the removal tells it so. The only members left to do that
+        // may be ones that were learners when it was removed.
         let request = PreVoteRequest(prospectiveTerm: term.next, logEnd: logEnd)
         for member in configuration.members where member.id != id {
             effects.add(.send(.preVoteRequest(request), to: member.id))
@@ -145,8 +147,8 @@ extension RaftCore {
         into effects: inout Effects
     ) {
         // While the leader is alive, ignore the request and its term, so that a candidate that is cut off from the
-        // leader cannot depose it (§4.2.3). If the candidate's term really is higher, the leader learns that from the
-        // reply to its next heartbeat.
+        // leader cannot depose it (§4.2.3). If the candidate's term really is higher, the leader learns that once the
+        // candidate replies to a heartbeat.
         // The successor in a leadership transfer is exempt, unless its log is behind. In that case its request is
         // late: the leader has given up the transfer and appended more entries.
         if request.term > term, isLeaderAlive(at: now),
@@ -174,7 +176,7 @@ extension RaftCore {
 
     /// Shortens the election timeout when the leader's connection breaks, because the leader has probably crashed.
     ///
-    /// This is harmless if the leader is alive: the members that still hear from it refuse the pre-vote.
+    /// If the leader is alive and a majority still hears from it, the pre-vote fails and the leader stays.
     mutating func disconnected(_ member: MemberID, at now: MonotonicTime) {
         guard role == .follower, member == leader else { return }
         leaderContact = nil

@@ -105,7 +105,8 @@ extension RaftCore {
         return max(0, count + 1 - configuration.members.count)
     }
 
-    /// True if the follower is connected and has replied within the minimum election timeout.
+    /// True if the follower is connected and has replied within the minimum election timeout. A follower counts as
+    /// having replied at the time at which the leader began to track it.
     package func isRecentlyActive(_ progress: Progress, at now: MonotonicTime) -> Bool {
         !progress.isDisconnected && now - progress.lastContact < options.electionTimeoutMinimum
     }

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Validation of incoming messages. The caller runs it before `step`, and drops any message that no correct member
-// could have sent. So a faulty or unknown peer cannot crash this process, or make it persist state that would prevent
-// its next start. This is not Byzantine fault tolerance: a peer that sends plausible lies can still do harm.
+// Validation of incoming messages. The caller runs it before `step`, and drops the messages that fail it. The checks
+// look for messages that no correct member could have sent, and that could crash this process or make it persist state
+// that would prevent its next start. This is not Byzantine fault tolerance: a peer that sends plausible lies can still
+// do harm.
 extension RaftCore {
     /// The most by which a peer's term may plausibly exceed this member's. Such a gap would take years of back-to-back
     /// elections, so a message with a larger gap is rejected as corrupt.
@@ -84,7 +85,8 @@ extension RaftCore {
         return "a log that ends before term \(term), not in term \(logEnd.term)"
     }
 
-    /// Returns the index of a committed entry that a leader's append message contradicts; nil if there is none.
+    /// Returns the index of a committed entry that a leader's append message contradicts; nil if none is found, or if
+    /// the message's term is stale.
     ///
     /// Terms never decrease along a log. So an entry at or before the commit index with a higher term than the last
     /// committed entry is a contradiction too, even if the local entry has been compacted.

@@ -3,7 +3,7 @@
 // Linearizable reads that bypass the log, using a read index (dissertation §6.4).
 extension RaftCore {
     /// Handles a request for a read index. It is answered at once if possible, and otherwise waits for the next
-    /// heartbeat round to confirm the leadership.
+    /// heartbeat round to confirm the leadership. It is refused if this member does not lead, or too many reads wait.
     mutating func read(
         _ origin: ReadRounds.Origin, at now: MonotonicTime, into effects: inout Effects
     ) {
@@ -35,7 +35,8 @@ extension RaftCore {
         startReadRoundIfNeeded(at: now, into: &effects)
     }
 
-    /// True if the leader and the member that asked are a majority, so that no heartbeat round is needed.
+    /// True if the leader and the member that asked for a read index are a majority, so that the request itself
+    /// confirms the leadership.
     ///
     /// A follower sends its request after the read has arrived, and the request carries the current term. So neither
     /// member had voted in a later term when the read arrived. If the two are a majority, no later leader can have
@@ -85,8 +86,8 @@ extension RaftCore {
         configuration.quorumSatisfies { $0 == id || others.contains($0) }
     }
 
-    /// Records a voter that has replied as one of the fastest followers, which are asked to confirm reads, unless they
-    /// already are a majority with the leader.
+    /// Adds a voter that has replied to a heartbeat to the fastest followers, which are asked to confirm reads. It does
+    /// nothing if the fastest followers and the leader are already a majority.
     mutating func addFastFollower(of member: MemberID) {
         guard let fastestFollowers = leadership?.reads.fastestFollowers,
             !isMajority(fastestFollowers),
@@ -118,7 +119,8 @@ extension RaftCore {
         if !isOn { leadership?.lease.expire() }
     }
 
-    /// Keeps this member from voting while a lease promise that it may have made before its restart could still run.
+    /// Keeps this member from voting, except in a leadership transfer, while a lease promise that it may have made
+    /// before its restart could still run.
     ///
     /// The member waits for `length` or the minimum election timeout, whichever is longer. This method does nothing for
     /// a sole voter, or for a member in term zero, which has never had a leader. If ``CoreOptions/usesLeases`` is set,

@@ -4,9 +4,9 @@
 package struct Transfer: Sendable {
     /// The requested successor; nil for the first eligible voter to have the whole log.
     let wanted: MemberID?
-    /// The member that was sent `TimeoutNow`, if any.
+    /// The member that was sent `TimeoutNow`; nil if none was, or if that member has since disconnected.
     var successor: MemberID?
-    /// When the leader abandons the transfer and resumes appending.
+    /// From this time on, the next periodic heartbeat makes the leader abandon the transfer and resume appending.
     package let deadline: MonotonicTime
 }
 

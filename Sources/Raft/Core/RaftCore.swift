@@ -27,15 +27,14 @@ package struct RaftCore: Sendable {
     package internal(set) var leader: MemberID?
     /// The last index known to be committed. It never decreases, and never exceeds the last index of the log.
     package internal(set) var commitIndex: LogIndex = .zero
-    /// The highest commit index that a leader has reported. It may be beyond the end of this member's log.
+    /// The highest plausible commit index that a leader has reported. It may be beyond the end of this member's log.
     var leaderCommit: LogIndex = .zero
-    /// The last index at which this log is known to match the current leader's, synced or not. Each term starts at
-    /// zero.
+    /// The last index at which this log is known to match the current leader's, synced or not. A new term resets it.
     package internal(set) var matched: LogIndex = .zero
-    /// The highest index that the current leader has announced as synced to its disk.
+    /// The highest plausible index that the current leader has announced to this member as synced to its disk.
     var leaderSynced: LogIndex = .zero
-    /// The peers whose older release does not support ``SyncNotice``, with which followers commit by themselves. While
-    /// the configuration contains any of them, the leader sends sync notices to no member.
+    /// The peers known to run a release without ``SyncNotice``, with which followers commit by themselves. While the
+    /// configuration contains any of them, this member sends no sync notices.
     var olderPeers: [MemberID] = []
     /// Whether leases are enabled. The initial value is ``CoreOptions/usesLeases``.
     package internal(set) var usesLeases: Bool
@@ -55,19 +54,20 @@ package struct RaftCore: Sendable {
     /// Until this time, a connected member may be silent because it is applying a slow entry (``LongEntry``). That
     /// delays elections, and keeps a leader from stepping down because its majority is silent.
     var busyUntil: MonotonicTime = .zero
-    /// True while this member is degraded (by a slow disk, slow applying or bad links) and the others are a healthy
-    /// majority. It then lets a few election timeouts pass before it campaigns, so that a healthy member can win.
+    /// While true, this member lets a few election timeouts pass before it starts a pre-vote, so that a healthy member
+    /// can win. The replica may set it when this member is degraded by a slow disk, slow applying or bad links.
     var defersCampaigns: Bool = false
     /// A restarted member that has not heard from a leader does not campaign before this time, but it still votes.
-    /// A new leader stamps log entries with the time of day, so a wrong system clock would expire the application's
-    /// data early. The delay lets the application first give an upper bound on the true time. That ends the delay.
+    /// If elected, it might stamp entries from a wrong system clock, which would expire the application's data
+    /// early. So it waits for the application to give an upper bound on the true time. Giving one ends the wait.
     var campaignsFrom: MonotonicTime = .zero
-    /// How many campaigns ``defersCampaigns`` has made this member skip since it last knew a leader; at most four.
+    /// How many campaigns ``defersCampaigns`` has made this member skip; at most four. It is reset when this member
+    /// accepts a leader or stops leading.
     var skippedCampaigns: Int = 0
     /// The members held back by a slow disk, slow applying or bad links. Leadership is not transferred to them.
     var degradedMembers: [MemberID] = []
     /// When this member last heard from the leader; nil if it follows no leader, or the leader's connection broke.
-    /// While the contact is recent, this member refuses pre-votes and ignores vote requests, except in a transfer.
+    /// While the contact is recent, this member grants no pre-vote, and no vote except in a leadership transfer.
     var leaderContact: MonotonicTime?
     /// The end of this member's lease promise. Until then it neither votes nor campaigns, except in a leadership
     /// transfer.
@@ -129,7 +129,7 @@ package struct RaftCore: Sendable {
 
     package var logEnd: LogEnd { LogEnd(term: log.lastTerm, index: log.lastIndex) }
 
-    /// True if an entry of the current term is committed. Until then, a leader serves no reads (dissertation §6.4).
+    /// True if an entry of the current term is committed. Until then, a leader gives no read index (dissertation §6.4).
     package var hasCommittedInTerm: Bool { log.term(at: commitIndex) == .term(term) }
 
     /// When the core's next timer expires, so that the caller has to pass in ``Event/deadlinePassed``.

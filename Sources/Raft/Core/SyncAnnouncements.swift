@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Tells a voter that the leader has synced its log through an index. Once the voter has too, a majority holds it.
+/// Tells a voter that the leader has synced its log through an index. Once the voter has synced that far too, those
+/// entries are on the disks of a majority.
 package struct SyncNotice: Sendable, Hashable {
     package var term: Term
     package var index: LogIndex
@@ -11,7 +12,7 @@ package struct SyncNotice: Sendable, Hashable {
 /// The ``SyncNotice``s with which a leader has told followers how far its log is on disk.
 ///
 /// A receiver may commit the announced entries and answer its clients before the leader knows of the commit. So the
-/// read index has to cover those entries.
+/// read index has to cover those entries, unless heartbeat replies prove that no receiver has committed them.
 struct SyncAnnouncements: Sendable {
     /// The highest index that the leader has announced to any member as synced to its disk.
     private(set) var highest: LogIndex = .zero
@@ -51,12 +52,13 @@ struct SyncAnnouncements: Sendable {
 extension RaftCore {
     /// The most uncommitted bytes at which the leader still announces to followers that it has synced more entries.
     ///
-    /// A read must wait until all announced entries are committed. With a larger backlog, that wait costs more than the
-    /// round trip that an announcement saves. The limit does not apply to a sync notice that answers a request for a
-    /// read index, because that notice only repeats an index that the leader has already announced.
+    /// A read may have to wait until all announced entries are committed. With a larger backlog, that wait costs more
+    /// than the round trip that an announcement saves. The limit does not apply to a sync notice that answers a request
+    /// for a read index, because that notice only repeats an index that the leader has already announced.
     private static var maximumAnnouncedBytes: Int { 4 << 20 }
 
-    /// The highest index that any member may have committed. It is valid on a leader that has committed in its term.
+    /// The highest index that any member may have committed, unless a later leader exists. It is valid on a leader that
+    /// has committed an entry of its term.
     var readIndex: LogIndex { max(commitIndex, leadership?.announcements.highest ?? .zero) }
 
     /// True if this leader may tell a member how far its log is synced, so that the member can commit by itself.
@@ -84,7 +86,7 @@ extension RaftCore {
 
     /// Tells a follower how far this leader has synced its log, so that the follower can commit by itself.
     /// - Parameter awaited: The index of the latest commands that the follower has forwarded for its clients. No later
-    ///   entry is announced, because those clients do not need it, and reads must wait for every announced entry.
+    ///   entry is announced, because those clients do not need it, and reads may have to wait for announced entries.
     mutating func announceSync(
         to member: MemberID, through awaited: LogIndex, into effects: inout Effects
     ) {
@@ -123,7 +125,7 @@ extension RaftCore {
 
     /// Records whether a peer's release supports sync notices, with which followers commit by themselves.
     ///
-    /// While any member of the configuration lacks that support, the leader sends sync notices to no member.
+    /// While any member of the configuration is known to lack that support, this member sends no sync notices.
     @inline(__always)
     mutating func note(_ peer: MemberID, takesSyncNotices: Bool) {
         guard takesSyncNotices == olderPeers.contains(peer) else { return }
