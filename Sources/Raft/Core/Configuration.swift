@@ -11,14 +11,16 @@ public struct Configuration: Sendable, Hashable {
     public let members: [Peer]
     /// The voters, sorted by id. While ``change`` is pending, these are the old voters, and it holds the new ones.
     public let voters: [MemberID]
-    /// The learners that become voters as soon as they have caught up, sorted by id.
+    /// The learners that are to become voters once they have caught up, sorted by id.
+    ///
+    /// A learner that gets its vote through the pending ``change`` is listed there instead.
     public let joining: [MemberID]
-    /// The members and voters that the group is changing to, or `nil` if no voters are being replaced.
+    /// The members and voters that the group is changing to, or `nil` if no such change is pending.
     public let change: Change?
-    /// The highest id that any member has ever had. New members get higher ids, so no id is reused.
+    /// The highest id in this or any earlier configuration. New members get higher ids than this.
     package let highestID: UInt16
 
-    /// A membership change in progress that replaces voters.
+    /// A membership change in progress that adds, removes or replaces voters.
     public struct Change: Sendable, Hashable {
         /// All members after the change, both voters and learners, sorted by id.
         public let members: [MemberID]
@@ -166,10 +168,10 @@ extension Configuration: CustomStringConvertible {
 
 /// The configurations in a log, in log order. The newest one is in effect, whether or not it is committed.
 ///
-/// A configuration takes effect when it is appended (dissertation §4.1). The earlier ones are kept for two reasons:
-/// truncating the log can bring one back into effect, and a snapshot needs the configuration at its own index.
+/// A configuration takes effect when it is appended (dissertation §4.1). The earlier ones are kept, because truncating
+/// the log can bring one back into effect. Callers also look them up by index, for example for a snapshot.
 package struct ConfigurationHistory: Sendable, Equatable {
-    /// A configuration and the index of the entry that contains it.
+    /// A configuration and the index of the entry that contains it. A group's initial configuration has index zero.
     package struct Step: Sendable, Hashable {
         package let index: LogIndex
         package let configuration: Configuration

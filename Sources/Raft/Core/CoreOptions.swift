@@ -2,27 +2,30 @@
 
 /// Tuning options for the consensus algorithm.
 public struct CoreOptions: Sendable, Hashable {
-    /// The interval between a leader's heartbeats.
+    /// The interval between a leader's periodic heartbeats.
     public var heartbeatInterval: Interval = .milliseconds(60)
-    /// The shortest time without contact from the leader before a follower starts a pre-vote.
+    /// The shortest election timeout. A follower starts a pre-vote after a timeout without contact from the leader.
     ///
-    /// The value must be at least four heartbeat intervals. If the leader's connection breaks, the follower may start
-    /// sooner: see ``electionDelayAfterDisconnect``.
+    /// The value must be at least four heartbeat intervals. A member may start a pre-vote sooner, for example if the
+    /// leader's connection breaks: see ``electionDelayAfterDisconnect``.
     public var electionTimeoutMinimum: Interval = .milliseconds(300)
     /// The longest election timeout. Timeouts are chosen uniformly between the minimum and this.
     ///
     /// A leader steps down after this long without contact from a majority, unless they may be applying a slow entry.
     public var electionTimeoutMaximum: Interval = .milliseconds(600)
-    /// The delay before a follower starts a pre-vote after its connection from the leader breaks.
+    /// The range of the random delay before a follower starts a pre-vote after its connection from the leader breaks.
+    ///
+    /// With leases, the follower first waits until its promise not to vote has ended. The range also applies to the
+    /// first election of a new group, and to a pre-vote that a member had to postpone.
     public var electionDelayAfterDisconnect: ClosedRange<Interval> =
         .milliseconds(20)...Interval.milliseconds(120)
     /// Whether the leader serves reads under a lease, without messages (dissertation §6.4.1).
     ///
-    /// A leader holds a lease while a majority has answered it recently. Members then elect no
-    /// other leader until the minimum election timeout has passed, so failover takes longer. Use
-    /// the same value on all members, and see ``RaftNode/setUsesLeases(_:)`` to change it.
+    /// A leader gets a lease when a majority answers its heartbeat. Those members promise not to vote for the minimum
+    /// election timeout, except in a leadership transfer. So failover takes longer. Use the same value on all members,
+    /// and see ``RaftNode/setUsesLeases(_:)`` to change it.
     public var usesLeases = false
-    /// The maximum drift of a member's boot clock, in parts per million.
+    /// The maximum drift of a member's monotonic clock (``MonotonicTime``), in parts per million.
     ///
     /// Only leases depend on this value. It must be the same on all members.
     public var clockDrift = 10_000
@@ -31,8 +34,8 @@ public struct CoreOptions: Sendable, Hashable {
     /// The maximum number of append messages in flight to one follower.
     ///
     /// The default is high, so that the leader sends new entries without delay. Entries are still batched at the disk,
-    /// which covers all pending entries with one sync. A limit of 2, which forces larger messages, reduced throughput
-    /// by 15 % with 50 client connections on one machine. It gained nothing when clients pipelined their commands.
+    /// where one sync can cover many messages. A limit of 2, which forces larger messages, reduced throughput by 15 %
+    /// with 50 client connections on one machine. It gained nothing when clients pipelined their commands.
     public var inflightMessages = 256
     /// The bytes of entries in flight to one follower at which the leader stops sending more.
     ///
@@ -41,7 +44,10 @@ public struct CoreOptions: Sendable, Hashable {
     /// Once this many bytes wait for a follower's disk, its entries count as in flight until they are synced, rather
     /// than until they are received. So the leader soon stops sending more.
     public var unwrittenBytes = 64 << 20
-    /// The maximum number of reads that may wait for leadership to be confirmed.
+    /// The maximum number of reads that may wait on one member, for example for a read index or for entries to be
+    /// applied.
+    ///
+    /// On a leader, it also limits the read index requests that wait for leadership to be confirmed.
     public var waitingReads = 16_384
 
     /// Whether heartbeats are due at multiples of their interval, so that those of all groups in a
@@ -82,7 +88,9 @@ public struct CoreOptions: Sendable, Hashable {
     /// it asks all followers.
     var readRoundTimeout: Interval { Interval(nanoseconds: heartbeatInterval.nanoseconds / 16) }
 
-    /// A one-sentence description of the first invalid option; nil if all options are valid.
+    /// A one-sentence description of the first invalid option found; nil if none is found.
+    ///
+    /// ``unwrittenBytes`` is not checked here, but by ``NodeConfiguration``.
     package var problem: String? {
         if heartbeatInterval.nanoseconds == 0 { return "the heartbeat interval is zero" }
         if electionTimeoutMinimum < heartbeatInterval * 4 {

@@ -8,7 +8,7 @@
 package struct Durability: Sendable {
     /// Whether a persist request writes a new term or a new vote.
     ///
-    /// ``Durability`` uses it to remember which disk write a message that reports the term or the vote must wait for.
+    /// ``Durability`` uses it to tell when the current term and vote are on disk.
     package enum HardStateChange: Sendable {
         case nothing
         /// The write stores a vote in the current term.
@@ -96,8 +96,7 @@ package struct Durability: Sendable {
     /// Holds back a message until the disk write `token` has completed, and drops the older messages for that write
     /// that the new one supersedes.
     ///
-    /// So if the disk hangs, the number of held messages is bounded by the pending requests, and does not grow with
-    /// time.
+    /// So repeated messages, such as heartbeat replies, do not pile up while the disk hangs.
     private mutating func hold(_ message: Held, until token: UInt64) {
         assert(token > persistedToken, "a held message must wait for a pending write")
         held.removeAll { $0.token == token && message.supersedes($0.message) }
@@ -105,7 +104,7 @@ package struct Durability: Sendable {
     }
 
     /// Records that all disk writes through the sequence number `token` have completed.
-    /// - Returns: The held messages that may be sent now. It is empty if this completion was already reported.
+    /// - Returns: The messages that were held for those writes; empty if this completion was already reported.
     package mutating func completed(through token: UInt64) -> [Held] {
         precondition(token <= lastToken, "completion \(token) of a request never made")
         guard token > persistedToken else { return [] }
@@ -128,8 +127,8 @@ package struct Durability: Sendable {
 extension Message {
     /// True if this message may replace `other`, an older held message of the same kind.
     ///
-    /// Only the newest message matters for these kinds: pre-vote replies, vote refusals, append rejections, heartbeats,
-    /// heartbeat replies and commit notices. For any other kind, the result is false even if the two kinds are equal.
+    /// A message may be replaced if it is a pre-vote reply, vote refusal, append rejection, heartbeat, heartbeat reply
+    /// or commit notice. For any other kind, the result is false even if the two kinds are equal.
     fileprivate func isSameKind(as other: Message) -> Bool {
         switch (self, other) {
         case (.preVoteReply, .preVoteReply), (.voteRefused, .voteRefused),

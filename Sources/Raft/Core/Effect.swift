@@ -74,8 +74,8 @@ package enum Effect: Sendable, Hashable {
     case fetch(from: LogIndex, for: MemberID)
     /// Send a snapshot, because the member needs entries that have been compacted.
     ///
-    /// Report the delivery with ``Event/snapshotSent(_:through:)``. Until then, the core repeats this effect only if
-    /// the member reconnects or acknowledges more entries, and still needs entries that have been compacted.
+    /// Report the delivery with ``Event/snapshotSent(_:through:)``. Until then, the core repeats this effect within a
+    /// term only if the member reconnects or acknowledges more entries, and still needs compacted entries.
     case sendSnapshot(to: MemberID)
     /// Write and sync the hard state and log changes. Report the completion with ``Event/persisted(through:)``.
     case persist(PersistRequest)

@@ -2,7 +2,7 @@
 
 /// The state that a member must persist in addition to its log (dissertation Figure 3.1).
 public struct HardState: Hashable, Sendable {
-    /// The latest term the member has seen.
+    /// The member's current term.
     public var term: Term
     /// The candidate that the member voted for in that term, if any.
     public var vote: MemberID?

@@ -65,7 +65,9 @@ package enum Promise: Sendable, Hashable {
     }
 }
 
-/// The term and index of a log's last entry, which determine which log is more up to date (dissertation §3.6.1).
+/// The term and index of the last entry of a log, or of a prefix of a log.
+///
+/// Of two logs, the one with the greater end is more up to date (dissertation §3.6.1).
 package struct LogEnd: Sendable, Hashable, Comparable {
     package let term: Term
     package let index: LogIndex
@@ -84,7 +86,7 @@ package struct LogEnd: Sendable, Hashable, Comparable {
     }
 }
 
-/// Asks whether the receiver would vote for the sender. It changes no state at the receiver (dissertation §9.6).
+/// Asks whether the receiver would vote for the sender, without changing its term or vote (dissertation §9.6).
 package struct PreVoteRequest: Sendable, Hashable {
     /// The term in which the sender would campaign: its current term plus one.
     package var prospectiveTerm: Term
@@ -92,8 +94,8 @@ package struct PreVoteRequest: Sendable, Hashable {
 }
 
 package struct PreVoteReply: Sendable, Hashable {
-    /// The prospective term if the pre-vote is granted. Otherwise the voter's own term, so that a sender that is
-    /// behind learns of it.
+    /// The term of the prospective election if the pre-vote is granted. Otherwise the replying member's own term, so
+    /// that a pre-candidate with a lower term learns of it.
     package var term: Term
     package var isGranted: Bool
 }
@@ -102,8 +104,8 @@ package struct PreVoteReply: Sendable, Hashable {
 package struct VoteRequest: Sendable, Hashable {
     package var term: Term
     package var logEnd: LogEnd
-    /// True if the leader started this election for a leadership transfer (§3.10). Voters then grant their votes even
-    /// though they have heard from that leader recently.
+    /// True if the leader asked for this election to transfer its leadership (§3.10). A voter may then grant its vote
+    /// even if it has heard from that leader recently, or has promised not to vote during that leader's lease.
     package var isTransfer = false
 }
 
@@ -133,14 +135,14 @@ package struct AppendAccepted: Sendable, Hashable {
 /// Rejects an AppendEntries message that failed the log consistency check, or that has a stale term.
 package struct AppendRejected: Sendable, Hashable {
     package var term: Term
-    /// The previous index of the rejected message, which lets the leader recognize a stale rejection.
+    /// The index of the entry that precedes the entries of the rejected AppendEntries message (prevLogIndex).
     package var rejected: LogIndex
     /// The last entry that may be common to both logs, as far as the follower can tell.
     package var hint: LogEnd
-    /// The attempt number of the rejected message, or zero if that message was from an earlier term.
+    /// The ``AppendHeader/attempt`` of the rejected message, or zero if that message was from an earlier term.
     ///
-    /// Zero matches no attempt, so the leader ignores the rejection. It says nothing about the logs in the current
-    /// term.
+    /// The rejection of such an old message says nothing about the logs in the current term. Zero matches no attempt,
+    /// so the leader does not lower the follower's next index.
     package var attempt: UInt64
 }
 
@@ -149,8 +151,8 @@ package struct Heartbeat: Sendable, Hashable {
     package var term: Term
     /// The leader's commit index. It may be beyond the end of the receiver's log.
     package var commit: LogIndex
-    /// The number of the newest heartbeat round that confirms leadership for reads. A reply confirms
-    /// this round and all earlier ones.
+    /// The number of the leader's newest heartbeat round. Rounds confirm leadership for reads, and renew leases. A
+    /// reply in the same term counts for this round and all earlier ones.
     package var round: UInt64
 }
 
@@ -160,13 +162,14 @@ package struct HeartbeatReply: Sendable, Hashable {
     /// The last index at which the follower knows that its log matches this leader's. The entries may not be on disk
     /// yet.
     package var received: LogIndex
-    /// The last index at which the follower's log both matches the leader's and is on disk.
+    /// The last index that the follower has on disk and knows to match the leader's log. More entries may be on disk.
     package var durable: LogIndex
-    /// How long the follower promises, by its own clock, to vote for no other candidate. Zero means no lease promise.
+    /// How long the follower promises, by its own clock, not to vote except in a leadership transfer. The leader's
+    /// lease rests on this promise. Zero means no promise.
     package var promise = Interval(nanoseconds: 0)
 }
 
-/// Announces a new commit index, ahead of the next heartbeat, to a follower that waits for the commit.
+/// Tells a follower the leader's commit index, so that the follower need not wait for the next heartbeat.
 package struct CommitNotice: Sendable, Hashable {
     package var term: Term
     package var commit: LogIndex
@@ -175,7 +178,7 @@ package struct CommitNotice: Sendable, Hashable {
 /// A follower's request for a read index, for the reads that it received before it sent this message.
 package struct ReadIndexRequest: Sendable, Hashable {
     package var term: Term
-    /// The id that the sender has given to this batch of reads. The reply repeats it.
+    /// An id that the follower chooses for this read index request. The reply repeats it.
     package var id: UInt64
     /// True if the follower accepts a ``SyncNotice`` as the reply to this request for a read index.
     ///

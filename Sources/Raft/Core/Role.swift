@@ -26,7 +26,7 @@ public enum Role: UInt8, Sendable, Hashable, CustomStringConvertible {
 public struct RoleState: Sendable, Hashable {
     /// Whether the member was a follower, a pre-candidate, a candidate or the leader at that moment.
     public var role: Role
-    /// The member's current term at that moment, which is the latest term that it had seen.
+    /// The member's current term at that moment.
     public var term: Term
     /// The leader of the term, if known.
     public var leader: MemberID?
