@@ -40,7 +40,10 @@ extension RaftCore {
     ///
     /// A follower sends its request after the read has arrived, and the request carries the current term. So neither
     /// member had voted in a later term when the read arrived. If the two are a majority, no later leader can have
-    /// existed at that time. In a group of three voters, the leader and any other voter are a majority.
+    /// existed at that time.
+    ///
+    /// In a group of three voters, the leader and any other voter are a majority. A learner can also ask for a read
+    /// index, but it does not count toward a majority.
     private func isQuorumWithRequester(_ origin: ReadRounds.Origin) -> Bool {
         switch origin {
         case .local: configuration.quorumSatisfies { $0 == id }
