@@ -141,8 +141,7 @@ final class CrashInjector {
                 // Pause the member that has survived the crashing command, so that the simulated operator must decide
                 // whether to skip the command while that member is unreachable.
                 member.host.pausedUntil = group.now + .seconds(4)
-                group.world.network.pause(
-                    member.position, until: member.host.pausedUntil, into: &group.scheduler.heap)
+                group.world.network.pause(member.position, until: member.host.pausedUntil)
             }
         }
     }

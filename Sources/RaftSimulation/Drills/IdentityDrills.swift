@@ -14,11 +14,9 @@ struct IdentityDrills {
             let cluster = original.replica?.cluster
         else { return }
         let place: Int = network.stranger(original.position)
-        network.start(
-            place, as: Introduction(cluster: cluster, member: original.id), isClone: true,
-            at: group.now, into: &group.scheduler.heap)
+        network.start(place, as: Introduction(cluster: cluster, member: original.id), isClone: true)
         group.scheduler.run(for: .milliseconds(300))
-        network.stop(place, silently: false, at: group.now, into: &group.scheduler.heap)
+        network.stop(place, silently: false)
     }
 
     /// Wipes and restarts all initial members, while a member that joined later connects to them.

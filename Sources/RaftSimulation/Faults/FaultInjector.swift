@@ -132,7 +132,7 @@ final class FaultInjector: GroupPart {
         guard member.isUp else { return false }
         member.host.pausedUntil = max(member.host.pausedUntil, now + time)
         group.loops.plan(member, after: time)
-        world.network.pause(member.position, until: member.host.pausedUntil, into: &scheduler.heap)
+        world.network.pause(member.position, until: member.host.pausedUntil)
         return true
     }
 }

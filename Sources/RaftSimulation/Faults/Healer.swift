@@ -62,7 +62,7 @@ final class Healer: GroupPart {
             member.turnTime = nil
             member.group.loops.plan(member, after: Interval(nanoseconds: 0))
         }
-        world.network.pause(member.position, until: now, into: &scheduler.heap)
+        world.network.pause(member.position, until: now)
     }
 
     /// Restarts the members that may be damaged, with empty page caches, so that they must notice the damage.
@@ -111,18 +111,12 @@ final class Healer: GroupPart {
         case .down: group.supervisor.crash(member, .kill)
         case .paused:
             member.host.pausedUntil = Self.never
-            world.network.pause(position, until: Self.never, into: &scheduler.heap)
+            world.network.pause(position, until: Self.never)
         case .stalled: member.host.stalledUntil = Self.never
         case .isolated, .deaf, .mute:
             for other in others {
-                if breakage != .deaf {
-                    world.network.cut(
-                        world.network.link(position, other), at: now, into: &scheduler.heap)
-                }
-                if breakage != .mute {
-                    world.network.cut(
-                        world.network.link(other, position), at: now, into: &scheduler.heap)
-                }
+                if breakage != .deaf { world.network.cut(world.network.link(position, other)) }
+                if breakage != .mute { world.network.cut(world.network.link(other, position)) }
             }
         }
     }

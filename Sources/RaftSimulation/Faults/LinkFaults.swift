@@ -103,28 +103,28 @@ final class LinkFaults: GroupPart {
 
     func impair(_ impairment: LinkImpairment, _ time: Interval) {
         switch impairment {
-        case .cut(let link): world.network.cut(link, at: now, into: &scheduler.heap)
+        case .cut(let link): world.network.cut(link)
         case .clog(let link): world.network.clog(link)
         case .slow(let link, let factor): world.network.links[link].slow(by: factor)
         case .address(let member, let place):
-            world.network.lead(member, to: place, at: now, into: &scheduler.heap)
+            world.network.lead(member, to: place)
         }
         scheduler.heap.push(.heal(impairment, round: healRound), at: now + time)
     }
 
     func healAll() {
         healRound += 1
-        world.network.healAll(at: now, into: &scheduler.heap)
+        world.network.healAll()
     }
 
     /// Ends one cut, clog or slowdown of a link, or one misdirected address.
     func heal(_ impairment: LinkImpairment) {
         switch impairment {
-        case .cut(let link): world.network.heal(link, at: now, into: &scheduler.heap)
-        case .clog(let link): world.network.unclog(link, at: now, into: &scheduler.heap)
+        case .cut(let link): world.network.heal(link)
+        case .clog(let link): world.network.unclog(link)
         case .slow(let link, let factor): world.network.links[link].quicken(by: factor)
         case .address(let member, let place):
-            world.network.correct(member, from: place, at: now, into: &scheduler.heap)
+            world.network.correct(member, from: place)
         }
         world.transports.takeReports()
     }

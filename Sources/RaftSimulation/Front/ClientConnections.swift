@@ -10,8 +10,9 @@ final class ClientConnections: GroupPart {
 
     override init(_ group: SimulatedGroup) {
         streams = ClientStreams(
-            group.profile.clients, group: group.number, random: group.random.split("client streams")
-        )
+            group.profile.clients, group: group.number,
+            random: group.random.split("client streams"),
+            scheduler: group.scheduler)
         super.init(group)
     }
 
@@ -30,9 +31,7 @@ final class ClientConnections: GroupPart {
         send(.endToServer, on: stream)
     }
 
-    func send(_ parcel: ClientStreams.Parcel, on stream: Int) {
-        streams.send(parcel, on: stream, at: scheduler.now, into: &scheduler.heap)
-    }
+    func send(_ parcel: ClientStreams.Parcel, on stream: Int) { streams.send(parcel, on: stream) }
 
     private func tell(_ stream: Int, _ event: UserEvent) {
         if let user = streams.streams[stream].user {

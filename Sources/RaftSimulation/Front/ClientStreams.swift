@@ -36,6 +36,7 @@ struct ClientStreams {
     private var parcels: [(stream: Int, parcel: Parcel)?] = []
     private var freeSlots: [Int] = []
     private let group: Int
+    private let scheduler: Scheduler
     private let delay: Delay
     private var random: SplitMix64
     /// A client's write is split into at most this many fragments plus one. See ``ClientProfile/pieces``.
@@ -44,8 +45,9 @@ struct ClientStreams {
     /// True if client connections behave well: writes are not fragmented, and delays have no outliers.
     var isCalm = false
 
-    init(_ profile: ClientProfile, group: Int, random: SplitMix64) {
+    init(_ profile: ClientProfile, group: Int, random: SplitMix64, scheduler: Scheduler) {
         self.group = group
+        self.scheduler = scheduler
         delay = profile.delay
         pieces = profile.pieces
         scattering = random.split("pieces")
@@ -63,49 +65,42 @@ struct ClientStreams {
     mutating func closeAtServer(_ stream: Int) { streams[stream].isOpenAtServer = false }
 
     /// Sends a packet on a client connection. A packet of bytes may be split into two or more fragments.
-    mutating func send(
-        _ parcel: Parcel, on stream: Int, at now: MonotonicTime,
-        into heap: inout EventHeap<WorldEvent>
-    ) {
+    mutating func send(_ parcel: Parcel, on stream: Int) {
+        let now: MonotonicTime = scheduler.now
         switch parcel {
         case .toServer(let bytes) where pieces > 0 && !isCalm:
-            scatter(bytes, on: stream, at: now, into: &heap)
+            scatter(bytes, on: stream)
         case .toServer(let bytes) where bytes.count > 1 && cuts():
             let cut = 1 + Int(random.next(below: UInt64(bytes.count - 1)))
-            post(.toServer(Array(bytes[..<cut])), stream, now, &heap)
-            post(.toServer(Array(bytes[cut...])), stream, now, &heap)
+            post(.toServer(Array(bytes[..<cut])), stream, now)
+            post(.toServer(Array(bytes[cut...])), stream, now)
         case .toUser(let bytes) where bytes.count > 1 && cuts():
             let cut = 1 + Int(random.next(below: UInt64(bytes.count - 1)))
-            post(.toUser(Array(bytes[..<cut])), stream, now, &heap)
-            post(.toUser(Array(bytes[cut...])), stream, now, &heap)
+            post(.toUser(Array(bytes[..<cut])), stream, now)
+            post(.toUser(Array(bytes[cut...])), stream, now)
         case .connect, .accepted, .refused, .toServer, .toUser, .endToServer, .endToUser:
-            post(parcel, stream, now, &heap)
+            post(parcel, stream, now)
         }
     }
 
     /// Splits bytes at random positions, and sends the fragments up to several event-loop iterations apart.
     ///
     /// So some commands of a pipeline arrive while earlier ones are still in progress, or have already been answered.
-    private mutating func scatter(
-        _ bytes: [UInt8], on stream: Int, at now: MonotonicTime,
-        into heap: inout EventHeap<WorldEvent>
-    ) {
-        var time = now
+    private mutating func scatter(_ bytes: [UInt8], on stream: Int) {
+        var time = scheduler.now
         var start = 0
         for _ in 0..<1 + scattering.next(below: pieces) where start + 1 < bytes.count {
             let end = start + 1 + Int(scattering.next(below: UInt64(bytes.count - start - 1)))
-            post(.toServer(Array(bytes[start..<end])), stream, time, &heap)
+            post(.toServer(Array(bytes[start..<end])), stream, time)
             time = time + Interval(nanoseconds: 1000 << scattering.next(below: 14))
             start = end
         }
-        post(.toServer(Array(bytes[start...])), stream, time, &heap)
+        post(.toServer(Array(bytes[start...])), stream, time)
     }
 
     private mutating func cuts() -> Bool { !isCalm && random.next(below: 8) == 0 }
 
-    private mutating func post(
-        _ parcel: Parcel, _ stream: Int, _ now: MonotonicTime, _ heap: inout EventHeap<WorldEvent>
-    ) {
+    private mutating func post(_ parcel: Parcel, _ stream: Int, _ now: MonotonicTime) {
         var time = now + delay.draw(&random, isCalm: isCalm)
         switch parcel {
         case .connect, .toServer, .endToServer:
@@ -123,7 +118,7 @@ struct ClientStreams {
             slot = parcels.count
             parcels.append((stream, parcel))
         }
-        heap.push(.group(group, .parcel(slot: slot)), at: time)
+        scheduler.heap.push(.group(group, .parcel(slot: slot)), at: time)
     }
 
     /// Removes the packet in a slot from the packets in flight, and returns it with the number of its connection.

@@ -185,7 +185,7 @@ final class EventLoops: GroupPart {
             return plan(member, after: Interval(nanoseconds: 0))
         }
         turn(member)
-        world.transports.flush(member.host)
+        world.network.flush(member.host.position)
         group.crashes?.finishIteration(of: member)
     }
 

@@ -170,7 +170,7 @@ package final class HostProcess: @unchecked Sendable {
         func send(_ frames: [Frame]) {
             guard process.host.process === process else { return }
             for frame in frames { process.world.transports.send(frame, from: process.primary) }
-            process.world.transports.flush(process.host)
+            process.world.network.flush(process.host.position)
         }
 
         func refuse(_ frame: Frame, because reason: String) {

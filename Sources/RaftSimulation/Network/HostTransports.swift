@@ -7,20 +7,14 @@ final class HostTransports: GroupPart {
     func send(_ frame: Frame, from member: SimulatedMember) {
         member.host.sentFrames += 1
         if world.network.profile.isOrdered {
-            return world.network.send(frame, from: member.position, at: now)
+            return world.network.send(frame, from: member.position)
         }
         guard let to = ids.firstIndex(of: frame.peer) else { return }
-        world.network.sendUnordered(
-            frame, from: member.position, to: to, at: now, into: &scheduler.heap)
-    }
-
-    /// Writes the frames that a host has queued.
-    func flush(_ host: SimulatedHost) {
-        world.network.flush(host.position, at: now, into: &scheduler.heap)
+        world.network.sendUnordered(frame, from: member.position, to: to)
     }
 
     func happen(_ event: NetworkEvent) {
-        world.network.happen(event, at: now, into: &scheduler.heap)
+        world.network.happen(event)
         takeReports()
     }
 
@@ -49,7 +43,7 @@ final class HostTransports: GroupPart {
             }
             return
         }
-        world.network.start(member.position, as: introduction, at: now, into: &scheduler.heap)
+        world.network.start(member.position, as: introduction)
         takeReports()
     }
 
@@ -62,7 +56,7 @@ final class HostTransports: GroupPart {
             }
             return
         }
-        world.network.introduce(member.position, as: introduction, at: now, into: &scheduler.heap)
+        world.network.introduce(member.position, as: introduction)
         takeReports()
     }
 
@@ -78,7 +72,7 @@ final class HostTransports: GroupPart {
             }
             return
         }
-        world.network.stop(member.position, silently: isSilent, at: now, into: &scheduler.heap)
+        world.network.stop(member.position, silently: isSilent)
         takeReports()
     }
 
@@ -87,7 +81,7 @@ final class HostTransports: GroupPart {
     func reset(_ from: Int, _ to: Int) -> Bool {
         guard from != to else { return false }
         if world.network.profile.isOrdered {
-            world.network.reset(from, to, at: now, into: &scheduler.heap)
+            world.network.reset(from, to)
         } else {
             resetUnordered(from, to)
         }

@@ -19,32 +19,27 @@ extension SimulatedNetwork {
     func id(at place: Int) -> MemberID { ids[site(place)] }
 
     /// Redirects a member's address to the endpoint at `place`, and breaks the existing connections to that member.
-    func lead(
-        _ member: Int, to place: Int, at now: MonotonicTime, into heap: inout EventHeap<WorldEvent>
-    ) {
+    func lead(_ member: Int, to place: Int) {
         guard addresses[member] != place else { return }
         addresses[member] = place
-        for from in ids.indices where from != member { reset(from, member, at: now, into: &heap) }
+        for from in ids.indices where from != member { reset(from, member) }
         guard place == stranger(member), endpoints[place] == nil else { return }
         let other = Introduction(
             cluster: ClusterID(high: 0xF0F0, low: 0xF0F0), member: ids[member])
-        start(place, as: other, at: now, into: &heap)
+        start(place, as: other)
         for endpoint in endpoints.prefix(count) { endpoint?.acquaintances.met(ids[member]) }
     }
 
     /// Ends a redirection of a member's address to `place`. A later redirection to another endpoint stays in effect.
-    func correct(
-        _ member: Int, from place: Int, at now: MonotonicTime,
-        into heap: inout EventHeap<WorldEvent>
-    ) {
-        if place == stranger(member) { stop(place, silently: false, at: now, into: &heap) }
+    func correct(_ member: Int, from place: Int) {
+        if place == stranger(member) { stop(place, silently: false) }
         if addresses[member] == place { addresses[member] = member }
     }
 
-    func correctAll(at now: MonotonicTime, into heap: inout EventHeap<WorldEvent>) {
+    func correctAll() {
         for member in ids.indices {
-            correct(member, from: addresses[member], at: now, into: &heap)
-            correct(member, from: stranger(member), at: now, into: &heap)
+            correct(member, from: addresses[member])
+            correct(member, from: stranger(member))
         }
     }
 

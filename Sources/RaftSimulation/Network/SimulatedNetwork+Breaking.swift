@@ -14,10 +14,7 @@ extension SimulatedNetwork {
     }
 
     /// Closes one end of a connection. The other end learns of it after all data that was written before.
-    func close(
-        _ connection: SimulatedConnection, _ end: ConnectionEnd, at now: MonotonicTime,
-        into heap: inout EventHeap<WorldEvent>
-    ) {
+    func close(_ connection: SimulatedConnection, _ end: ConnectionEnd) {
         switch end {
         case .dialer:
             guard !connection.isClosedByDialer else { return }
@@ -25,23 +22,20 @@ extension SimulatedNetwork {
             connection.bytes.dropQueue()
             connection.awaitsRoom = false
             if case .unaware = connection.acceptor { connection.acceptor = .closed }
-            tell(connection, .acceptor, at: now, into: &heap)
+            tell(connection, .acceptor)
         case .acceptor:
             guard !connection.isClosedByAcceptor else { return }
             connection.acceptor = .closed
             connection.inbound = nil
-            tell(connection, .dialer, at: now, into: &heap)
+            tell(connection, .dialer)
         }
         forgetIfClosed(connection)
     }
 
-    private func tell(
-        _ connection: SimulatedConnection, _ end: ConnectionEnd, at now: MonotonicTime,
-        into heap: inout EventHeap<WorldEvent>
-    ) {
+    private func tell(_ connection: SimulatedConnection, _ end: ConnectionEnd) {
         guard !connection.isSevered else { return }
-        let time = arrival(at: end, of: connection, at: now)
-        heap.push(.network(.closed(connection.number, end: end)), at: time)
+        let time = arrival(at: end, of: connection)
+        plan(.closed(connection.number, end: end), at: time)
     }
 
     private func forgetIfClosed(_ connection: SimulatedConnection) {
@@ -51,31 +45,26 @@ extension SimulatedNetwork {
     }
 
     /// Breaks the connections from one member to another.
-    func reset(
-        _ from: Int, _ to: Int, at now: MonotonicTime, into heap: inout EventHeap<WorldEvent>
-    ) {
-        sever(on: link(from, to), at: now, into: &heap)
+    func reset(_ from: Int, _ to: Int) {
+        sever(on: link(from, to))
     }
 
     /// Breaks the connections that were dialed across a link.
     ///
     /// A random prefix of the bytes in flight still arrives. Each end learns of the break after its own random delay.
-    func sever(on index: Int, at now: MonotonicTime, into heap: inout EventHeap<WorldEvent>) {
+    func sever(on index: Int) {
         for connection in alive where link(connection.from, connection.to) == index {
             guard !connection.isSevered else { continue }
             sever(connection, keeping: drawPrefix(connection))
-            tellBothEnds(of: connection, at: now, into: &heap)
+            tellBothEnds(of: connection)
         }
     }
 
     /// Notifies each end of a broken connection after its own random delay.
-    func tellBothEnds(
-        of connection: SimulatedConnection, at now: MonotonicTime,
-        into heap: inout EventHeap<WorldEvent>
-    ) {
+    func tellBothEnds(of connection: SimulatedConnection) {
         for end in [ConnectionEnd.dialer, .acceptor] {
             let time = now + delayOfBadNews()
-            heap.push(.network(.broken(connection.number, end: end)), at: time)
+            plan(.broken(connection.number, end: end), at: time)
         }
     }
 
@@ -102,10 +91,7 @@ extension SimulatedNetwork {
     }
 
     /// Closes or breaks one connection of a member whose process has ended.
-    func abandon(
-        _ connection: SimulatedConnection, by member: Int, silently isSilent: Bool,
-        at now: MonotonicTime, into heap: inout EventHeap<WorldEvent>
-    ) {
+    func abandon(_ connection: SimulatedConnection, by member: Int, silently isSilent: Bool) {
         let end: ConnectionEnd = connection.from == member ? .dialer : .acceptor
         switch end {
         case .dialer: if connection.isClosedByDialer { return }
@@ -116,20 +102,18 @@ extension SimulatedNetwork {
         }
         // If only the process died, its kernel may still send all buffered data and close the connection cleanly.
         if !isSilent, end == .acceptor || oneIn(2) {
-            return close(connection, end, at: now, into: &heap)
+            return close(connection, end)
         }
         let time =
             isSilent
             ? now + drawPatience() : now + delayOfBadNews()
         if !connection.isSevered { sever(connection, keeping: drawPrefix(connection)) }
-        heap.push(.network(.broken(connection.number, end: end.opposite)), at: time)
-        close(connection, end, at: now, into: &heap)
+        plan(.broken(connection.number, end: end.opposite), at: time)
+        close(connection, end)
     }
 
     /// Resets the connections that a rebooted machine had before it went down, as its kernel would.
-    func answerForThePast(
-        of member: Int, at now: MonotonicTime, into heap: inout EventHeap<WorldEvent>
-    ) {
+    func answerForThePast(of member: Int) {
         for connection in alive where connection.isSevered {
             let end: ConnectionEnd
             if connection.from == member, connection.isClosedByDialer {
@@ -140,14 +124,12 @@ extension SimulatedNetwork {
                 continue
             }
             let time = now + Interval(nanoseconds: random.next(below: 500_000_000))
-            heap.push(.network(.broken(connection.number, end: end)), at: time)
+            plan(.broken(connection.number, end: end), at: time)
         }
     }
 
     /// Times out the connections in both directions across a link, if the link's cut with this number has not healed.
-    func silence(
-        _ index: Int, _ cut: Int, at now: MonotonicTime, into heap: inout EventHeap<WorldEvent>
-    ) {
+    func silence(_ index: Int, _ cut: Int) {
         guard links[index].isCut, links[index].cutCount == cut else { return }
         let pair = (index / count, index % count)
         for connection in alive where !connection.isSevered {
@@ -159,7 +141,7 @@ extension SimulatedNetwork {
             reach(.silenceNoticed)
             for end in [ConnectionEnd.dialer, .acceptor] {
                 let time = now + Interval(nanoseconds: random.next(below: 1_000_000_000))
-                heap.push(.network(.broken(connection.number, end: end)), at: time)
+                plan(.broken(connection.number, end: end), at: time)
             }
         }
     }

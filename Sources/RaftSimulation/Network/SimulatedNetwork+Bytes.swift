@@ -5,10 +5,7 @@ internal import Raft
 // Sending bytes on a connection: flow control, fragmentation and corruption.
 extension SimulatedNetwork {
     /// Sends as many queued bytes as the socket buffer has space for.
-    func write(
-        _ connection: SimulatedConnection, at now: MonotonicTime,
-        into heap: inout EventHeap<WorldEvent>
-    ) {
+    func write(_ connection: SimulatedConnection) {
         let back = path(to: .dialer, of: connection)
         if !connection.isSevered, !links[back].isCut { connection.acknowledged = connection.read }
         // Once all faults have healed, enlarge a deliberately tiny socket buffer, so that it does not slow convergence.
@@ -38,23 +35,20 @@ extension SimulatedNetwork {
             if !isCalm, oneIn(profile.splitOneIn) {
                 end = start + 1 + Int(random.next(below: UInt64(range.upperBound - start)))
             }
-            let time = arrival(at: .acceptor, of: connection, at: now)
-            heap.push(.network(.bytes(connection.number, through: end)), at: time)
+            let time = arrival(at: .acceptor, of: connection)
+            plan(.bytes(connection.number, through: end), at: time)
             start = end
         }
     }
 
     /// Tells a dialer that waits for buffer space that the acceptor's process has read some bytes.
-    func makeRoom(
-        _ connection: SimulatedConnection, at now: MonotonicTime,
-        into heap: inout EventHeap<WorldEvent>
-    ) {
+    func makeRoom(_ connection: SimulatedConnection) {
         guard connection.awaitsRoom, !connection.isRoomPromised, !connection.isSevered else {
             return
         }
         connection.isRoomPromised = true
-        let time = arrival(at: .dialer, of: connection, at: now)
-        heap.push(.network(.room(connection.number)), at: time)
+        let time = arrival(at: .dialer, of: connection)
+        plan(.room(connection.number), at: time)
     }
 
     /// Occasionally flips a bit in the given range. Handshakes are rare, so they are corrupted at a higher rate.

@@ -5,60 +5,58 @@ internal import Raft
 // The kernel and wire side of connections, which is independent of the protocol that runs on them.
 extension SimulatedNetwork {
     /// Handles a network event that is due.
-    func happen(
-        _ event: NetworkEvent, at now: MonotonicTime, into heap: inout EventHeap<WorldEvent>
-    ) {
+    func happen(_ event: NetworkEvent) {
         switch event {
         case .frame(let slot): arrive(slot)
         case .opening(let number):
             guard let connection = passing(event, number, to: .acceptor) else { return }
-            opening(connection, at: now, into: &heap)
+            opening(connection)
         case .bytes(let number, let position):
             guard let connection = passing(event, number, to: .acceptor) else { return }
             connection.bytes.arrive(through: position)
-            notice(connection, .acceptor, at: now, into: &heap)
+            notice(connection, .acceptor)
         case .opened(let number):
             guard let connection = passing(event, number, to: .dialer),
                 case .connecting = connection.dialer
             else { return }
             connection.dialer = .connected
-            notice(connection, .dialer, at: now, into: &heap)
+            notice(connection, .dialer)
         case .turnedAway(let number):
             guard let connection = passing(event, number, to: .dialer),
                 case .connecting = connection.dialer
             else { return }
             connection.dialer = .turnedAway
-            notice(connection, .dialer, at: now, into: &heap)
+            notice(connection, .dialer)
         case .answer(let number, let position):
             guard let connection = passing(event, number, to: .dialer) else { return }
             connection.answer.arrive(through: position)
-            notice(connection, .dialer, at: now, into: &heap)
+            notice(connection, .dialer)
         case .room(let number):
             guard let connection = passing(event, number, to: .dialer) else { return }
             connection.isRoomPromised = false
             connection.acknowledged = connection.read
-            notice(connection, .dialer, at: now, into: &heap)
+            notice(connection, .dialer)
         case .closed(let number, let end):
             guard let connection = passing(event, number, to: end) else { return }
-            over(connection, end, at: now, into: &heap)
+            over(connection, end)
         case .broken(let number, let end):
             guard let connection = connections[number] else { return }
             if end == .acceptor, !links[path(to: end, of: connection)].isCut {
                 connection.bytes.arrive(through: .max)
             }
-            over(connection, end, at: now, into: &heap)
-        case .silence(let link, let cut): silence(link, cut, at: now, into: &heap)
+            over(connection, end)
+        case .silence(let link, let cut): silence(link, cut)
         case .deadline(let member, let life):
             guard let endpoint = endpoints[member], endpoint.life == life else { return }
             if let planned = endpoint.plannedDeadline, planned <= now {
                 endpoint.plannedDeadline = nil
             }
-            if now >= endpoint.pausedUntil { timePassed(endpoint, at: now, into: &heap) }
+            if now >= endpoint.pausedUntil { timePassed(endpoint) }
         case .resumed(let member, let life):
             guard let endpoint = endpoints[member], endpoint.life == life,
                 now >= endpoint.pausedUntil
             else { return }
-            resume(endpoint, at: now, into: &heap)
+            resume(endpoint)
         }
     }
 
@@ -87,9 +85,7 @@ extension SimulatedNetwork {
     }
 
     /// Returns the arrival time of a packet that is sent now. It never overtakes an earlier packet of the connection.
-    func arrival(
-        at end: ConnectionEnd, of connection: SimulatedConnection, at now: MonotonicTime
-    ) -> MonotonicTime {
+    func arrival(at end: ConnectionEnd, of connection: SimulatedConnection) -> MonotonicTime {
         let time = now + delay(on: path(to: end, of: connection))
         return postpone(connection, end, to: time)
     }
@@ -126,59 +122,47 @@ extension SimulatedNetwork {
     // MARK: Processes
 
     /// Lets a process handle an event on one of its connections. A paused process handles it when it resumes.
-    private func notice(
-        _ connection: SimulatedConnection, _ end: ConnectionEnd, at now: MonotonicTime,
-        into heap: inout EventHeap<WorldEvent>
-    ) {
+    private func notice(_ connection: SimulatedConnection, _ end: ConnectionEnd) {
         let member = end == .dialer ? connection.from : connection.to
         guard let endpoint = endpoints[member] else { return }
         if now < endpoint.pausedUntil { return endpoint.waiting.append((connection, end)) }
         switch end {
-        case .dialer: lookAsDialer(connection, at: now, into: &heap)
-        case .acceptor: lookAsAcceptor(connection, at: now, into: &heap)
+        case .dialer: lookAsDialer(connection)
+        case .acceptor: lookAsAcceptor(connection)
         }
     }
 
-    private func resume(
-        _ endpoint: SimulatedEndpoint, at now: MonotonicTime,
-        into heap: inout EventHeap<WorldEvent>
-    ) {
+    private func resume(_ endpoint: SimulatedEndpoint) {
         var waiting: [(connection: SimulatedConnection, end: ConnectionEnd)] = []
         swap(&waiting, &endpoint.waiting)
-        for (connection, end) in waiting { notice(connection, end, at: now, into: &heap) }
-        timePassed(endpoint, at: now, into: &heap)
+        for (connection, end) in waiting { notice(connection, end) }
+        timePassed(endpoint)
     }
 
-    private func opening(
-        _ connection: SimulatedConnection, at now: MonotonicTime,
-        into heap: inout EventHeap<WorldEvent>
-    ) {
+    private func opening(_ connection: SimulatedConnection) {
         guard case .unaware = connection.acceptor else { return }
         if endpoints[connection.to] == nil, isSilent[connection.to] { return }
         let reply: NetworkEvent =
             endpoints[connection.to] == nil
             ? .turnedAway(connection.number) : .opened(connection.number)
-        let time = arrival(at: .dialer, of: connection, at: now)
-        heap.push(.network(reply), at: time)
+        let time = arrival(at: .dialer, of: connection)
+        plan(reply, at: time)
         guard endpoints[connection.to] != nil else { return }
         connection.acceptor = .waiting
-        notice(connection, .acceptor, at: now, into: &heap)
+        notice(connection, .acceptor)
     }
 
-    private func over(
-        _ connection: SimulatedConnection, _ end: ConnectionEnd, at now: MonotonicTime,
-        into heap: inout EventHeap<WorldEvent>
-    ) {
+    private func over(_ connection: SimulatedConnection, _ end: ConnectionEnd) {
         switch end {
         case .dialer:
             if connection.isClosedByDialer { return }
             connection.dialer = .over
         case .acceptor:
             if case .unaware = connection.acceptor {
-                return close(connection, .acceptor, at: now, into: &heap)
+                return close(connection, .acceptor)
             }
             connection.isOverAtAcceptor = true
         }
-        notice(connection, end, at: now, into: &heap)
+        notice(connection, end)
     }
 }

@@ -6,10 +6,7 @@ internal import RaftTransport
 // The members' transports. This code mirrors what `TCPEndpoint` does with its connections, in the same order.
 extension SimulatedNetwork {
     /// Starts the transport of a member, or of an impostor from another cluster, and dials its peers.
-    func start(
-        _ member: Int, as introduction: Introduction, isClone: Bool = false, at now: MonotonicTime,
-        into heap: inout EventHeap<WorldEvent>
-    ) {
+    func start(_ member: Int, as introduction: Introduction, isClone: Bool = false) {
         lives += 1
         let endpoint = SimulatedEndpoint(
             position: member, life: lives, own: introduction,
@@ -20,11 +17,11 @@ extension SimulatedNetwork {
         // secret, because a dialer rightly trusts any peer that proves that it knows the secret.
         endpoint.isCredulous = member >= count && lives % 2 == 0 && secret == nil
         greetStrangers(endpoint)
-        if isSilent[member] { answerForThePast(of: member, at: now, into: &heap) }
+        if isSilent[member] { answerForThePast(of: member) }
         isSilent[member] = false
         for index in endpoint.dialers.indices {
             let action = endpoint.dialers[index].link.start(at: now)
-            perform(action, index, endpoint, at: now, into: &heap)
+            perform(action, index, endpoint)
         }
     }
 
@@ -39,23 +36,17 @@ extension SimulatedNetwork {
 
     /// Stops the transport of a member whose process has ended.
     /// - Parameter isSilent: Whether the machine is down too, so that peers are not told that the connections closed.
-    func stop(
-        _ member: Int, silently isSilent: Bool, at now: MonotonicTime,
-        into heap: inout EventHeap<WorldEvent>
-    ) {
+    func stop(_ member: Int, silently isSilent: Bool) {
         self.isSilent[member] = isSilent
         guard endpoints[member] != nil else { return }
         endpoints[member] = nil
         for connection in alive where connection.from == member || connection.to == member {
-            abandon(connection, by: member, silently: isSilent, at: now, into: &heap)
+            abandon(connection, by: member, silently: isSilent)
         }
     }
 
     /// Changes how a member identifies itself in handshakes, and reopens all of its connections.
-    func introduce(
-        _ member: Int, as introduction: Introduction, at now: MonotonicTime,
-        into heap: inout EventHeap<WorldEvent>
-    ) {
+    func introduce(_ member: Int, as introduction: Introduction) {
         guard let endpoint = endpoints[member] else { return }
         var doorkeeper = Doorkeeper(
             own: introduction, peers: endpoint.peers, secret: endpoint.doorkeeper.secret,
@@ -67,26 +58,24 @@ extension SimulatedNetwork {
         endpoint.acquaintances = Acquaintances()
         greetStrangers(endpoint)
         for connection in endpoint.inbound {
-            close(connection, .acceptor, at: now, into: &heap)
+            close(connection, .acceptor)
         }
         endpoint.inbound = []
         for index in endpoint.dialers.indices {
             let action = endpoint.dialers[index].link.introduce(by: doorkeeper, at: now)
-            perform(action, index, endpoint, at: now, into: &heap)
+            perform(action, index, endpoint)
         }
     }
 
     /// Pauses a member's process until the given time. This replaces an earlier pause, so it can also shorten one.
-    func pause(
-        _ member: Int, until time: MonotonicTime, into heap: inout EventHeap<WorldEvent>
-    ) {
+    func pause(_ member: Int, until time: MonotonicTime) {
         guard let endpoint = endpoints[member] else { return }
         endpoint.pausedUntil = time
-        heap.push(.network(.resumed(member: member, life: endpoint.life)), at: time)
+        plan(.resumed(member: member, life: endpoint.life), at: time)
     }
 
     /// Queues a frame, or drops it if the queue is full. `flush` sends it at the end of the event-loop iteration.
-    func send(_ frame: Frame, from member: Int, at now: MonotonicTime) {
+    func send(_ frame: Frame, from member: Int) {
         guard let endpoint = endpoints[member],
             let peer = endpoint.peers.firstIndex(of: frame.peer)
         else { return }
@@ -108,16 +97,14 @@ extension SimulatedNetwork {
     }
 
     /// Writes the frames that were queued during one event-loop iteration.
-    func flush(
-        _ member: Int, at now: MonotonicTime, into heap: inout EventHeap<WorldEvent>
-    ) {
+    func flush(_ member: Int) {
         guard let endpoint = endpoints[member], !endpoint.scheduled.isEmpty else { return }
         for index in endpoint.scheduled {
             endpoint.dialers[index].isScheduled = false
             guard endpoint.dialers[index].link.isOpen,
                 let connection = endpoint.dialers[index].connection, !connection.awaitsRoom
             else { continue }
-            write(connection, at: now, into: &heap)
+            write(connection)
         }
         endpoint.scheduled.removeAll(keepingCapacity: true)
     }
@@ -147,31 +134,24 @@ extension SimulatedNetwork {
     // MARK: Time
 
     /// Schedules a `deadline` event for the earliest deadline among an endpoint's connections.
-    func planDeadline(
-        _ endpoint: SimulatedEndpoint, at now: MonotonicTime,
-        into heap: inout EventHeap<WorldEvent>
-    ) {
+    func planDeadline(_ endpoint: SimulatedEndpoint) {
         guard let earliest = endpoint.deadline else { return }
         // The deadline can be in the past if the process was paused.
         let deadline = max(earliest, now)
         if let planned = endpoint.plannedDeadline, planned <= deadline { return }
         endpoint.plannedDeadline = deadline
-        heap.push(
-            .network(.deadline(member: endpoint.position, life: endpoint.life)), at: deadline)
+        plan(.deadline(member: endpoint.position, life: endpoint.life), at: deadline)
     }
 
     /// Handles those deadlines of an endpoint's connections that have passed, and schedules the next one.
-    func timePassed(
-        _ endpoint: SimulatedEndpoint, at now: MonotonicTime,
-        into heap: inout EventHeap<WorldEvent>
-    ) {
+    func timePassed(_ endpoint: SimulatedEndpoint) {
         for index in endpoint.dialers.indices {
             let action = endpoint.dialers[index].link.timePassed(at: now)
-            perform(action, index, endpoint, at: now, into: &heap)
+            perform(action, index, endpoint)
         }
         for connection in endpoint.inbound where connection.inbound?.hasTimedOut(at: now) == true {
-            ended(connection, endpoint, at: now, into: &heap)
+            ended(connection, endpoint)
         }
-        planDeadline(endpoint, at: now, into: &heap)
+        planDeadline(endpoint)
     }
 }

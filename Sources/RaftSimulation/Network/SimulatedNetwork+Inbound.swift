@@ -6,10 +6,7 @@ internal import RaftTransport
 // Incoming connections. This code mirrors `InboundConnection` and `TCPEndpoint`.
 extension SimulatedNetwork {
     /// Lets the acceptor's process accept a connection, read the bytes that have arrived, and notice its end.
-    func lookAsAcceptor(
-        _ connection: SimulatedConnection, at now: MonotonicTime,
-        into heap: inout EventHeap<WorldEvent>
-    ) {
+    func lookAsAcceptor(_ connection: SimulatedConnection) {
         guard let endpoint = endpoints[connection.to] else { return }
         switch connection.acceptor {
         case .unaware, .closed: return
@@ -20,21 +17,18 @@ extension SimulatedNetwork {
                 doorkeeper: doorkeeper,
                 random: random.split("challenge", UInt64(connection.number)), at: now)
             endpoint.inbound.append(connection)
-            planDeadline(endpoint, at: now, into: &heap)
+            planDeadline(endpoint)
         case .accepted: break
         }
         if connection.bytes.arrived > connection.read {
             connection.read = connection.bytes.arrived
-            makeRoom(connection, at: now, into: &heap)
-            process(connection, endpoint, at: now, into: &heap)
+            makeRoom(connection)
+            process(connection, endpoint)
         }
-        if connection.isOverAtAcceptor { ended(connection, endpoint, at: now, into: &heap) }
+        if connection.isOverAtAcceptor { ended(connection, endpoint) }
     }
 
-    private func process(
-        _ connection: SimulatedConnection, _ endpoint: SimulatedEndpoint, at now: MonotonicTime,
-        into heap: inout EventHeap<WorldEvent>
-    ) {
+    private func process(_ connection: SimulatedConnection, _ endpoint: SimulatedEndpoint) {
         while true {
             var consumed = 0
             let action = receiveFrames(connection, &consumed)
@@ -46,27 +40,25 @@ extension SimulatedNetwork {
             switch action {
             case .wait, .receive: return
             case .answer(let answer, _):
-                write(answer: answer, on: connection, at: now, into: &heap)
+                write(answer: answer, on: connection)
             case .accept(let peer, _, let answer, _):
                 judgeAcquaintance(connection, by: .acceptor)
-                admit(connection, from: peer, endpoint, at: now, into: &heap)
+                admit(connection, from: peer, endpoint)
                 let own = Answer.accepted(by: endpoint.doorkeeper.own)
-                write(
-                    answer: endpoint.isCredulous ? Handshake.encode(own) : answer, on: connection,
-                    at: now, into: &heap)
+                write(answer: endpoint.isCredulous ? Handshake.encode(own) : answer, on: connection)
             case .tell(let answer):
-                write(answer: answer, on: connection, at: now, into: &heap)
-                return remove(connection, endpoint, at: now, into: &heap)
+                write(answer: answer, on: connection)
+                return remove(connection, endpoint)
             case .refuse(let member, let answer, let refusal):
-                if let answer { write(answer: answer, on: connection, at: now, into: &heap) }
+                if let answer { write(answer: answer, on: connection) }
                 noteCaughtDamage(connection.bytes)
-                remove(connection, endpoint, at: now, into: &heap)
+                remove(connection, endpoint)
                 let claim = member.map { ", which claims to be member \($0)" } ?? ""
                 let text = "refused a connection from \(host(connection))\(claim): \(refusal)"
                 return reportOnce(endpoint, member, TransportRefusal(refusal.cause, text))
             case .abort(let peer, let reason):
                 noteCaughtDamage(connection.bytes)
-                remove(connection, endpoint, at: now, into: &heap)
+                remove(connection, endpoint)
                 let text = "closed a connection from \(host(connection)): \(reason)"
                 return reportOnce(endpoint, peer, TransportRefusal(.other, text))
             }
@@ -122,54 +114,43 @@ extension SimulatedNetwork {
 
     /// Admits a connection whose handshake succeeded, and closes an older one from the same peer on the same channel.
     private func admit(
-        _ connection: SimulatedConnection, from peer: MemberID, _ endpoint: SimulatedEndpoint,
-        at now: MonotonicTime, into heap: inout EventHeap<WorldEvent>
+        _ connection: SimulatedConnection, from peer: MemberID, _ endpoint: SimulatedEndpoint
     ) {
         for index in endpoint.dialers.indices where endpoint.dialers[index].link.peer == peer {
             let action = endpoint.dialers[index].link.peerCame(at: now)
-            perform(action, index, endpoint, at: now, into: &heap)
+            perform(action, index, endpoint)
         }
         let older = endpoint.inbound.first { other in
             other !== connection && other.origin == peer && other.channel == connection.channel
         }
         guard let older else { return }
         reach(.connectionReplaced)
-        remove(older, endpoint, at: now, into: &heap)
+        remove(older, endpoint)
     }
 
     /// Removes an incoming connection that was closed, broke or timed out, and reports the disconnection.
-    func ended(
-        _ connection: SimulatedConnection, _ endpoint: SimulatedEndpoint, at now: MonotonicTime,
-        into heap: inout EventHeap<WorldEvent>
-    ) {
+    func ended(_ connection: SimulatedConnection, _ endpoint: SimulatedEndpoint) {
         guard !connection.isClosedByAcceptor else { return }
         if let peer = connection.origin {
             if connection.bytes.available > 0 { reach(.halfFrameLost) }
             reports.append(Report(member: endpoint.position, event: .disconnected(peer)))
         }
-        remove(connection, endpoint, at: now, into: &heap)
+        remove(connection, endpoint)
     }
 
-    private func remove(
-        _ connection: SimulatedConnection, _ endpoint: SimulatedEndpoint, at now: MonotonicTime,
-        into heap: inout EventHeap<WorldEvent>
-    ) {
+    private func remove(_ connection: SimulatedConnection, _ endpoint: SimulatedEndpoint) {
         endpoint.inbound.removeAll { $0 === connection }
-        close(connection, .acceptor, at: now, into: &heap)
-        planDeadline(endpoint, at: now, into: &heap)
+        close(connection, .acceptor)
+        planDeadline(endpoint)
     }
 
-    private func write(
-        answer: [UInt8], on connection: SimulatedConnection, at now: MonotonicTime,
-        into heap: inout EventHeap<WorldEvent>
-    ) {
+    private func write(answer: [UInt8], on connection: SimulatedConnection) {
         if answer.isEmpty { return }
         connection.answer.append(raw: answer)
         let range = connection.answer.write(atMost: .max)
         guard !connection.isSevered else { return }
         damageSometimes(&connection.answer, range)
-        let time = arrival(at: .dialer, of: connection, at: now)
-        heap.push(
-            .network(.answer(connection.number, through: range.upperBound)), at: time)
+        let time = arrival(at: .dialer, of: connection)
+        plan(.answer(connection.number, through: range.upperBound), at: time)
     }
 }

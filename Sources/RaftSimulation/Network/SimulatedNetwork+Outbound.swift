@@ -6,17 +6,14 @@ internal import RaftTransport
 // Outgoing connections. This code mirrors `OutboundConnection`.
 extension SimulatedNetwork {
     /// Performs the action that an `OutboundLink` has requested.
-    func perform(
-        _ action: OutboundLink.Action, _ index: Int, _ endpoint: SimulatedEndpoint,
-        at now: MonotonicTime, into heap: inout EventHeap<WorldEvent>
-    ) {
+    func perform(_ action: OutboundLink.Action, _ index: Int, _ endpoint: SimulatedEndpoint) {
         switch action {
         case .none: return
-        case .dial: dial(index, endpoint, at: now, into: &heap)
+        case .dial: dial(index, endpoint)
         case .greet(let hello):
             if let connection = endpoint.dialers[index].connection {
                 connection.bytes.append(raw: hello)
-                write(connection, at: now, into: &heap)
+                write(connection)
             }
         case .open, .prove:
             if case .prove(let proof) = action {
@@ -31,22 +28,19 @@ extension SimulatedNetwork {
             reports.append(
                 Report(member: endpoint.position, event: .connected(peer, channel)))
             if let connection = endpoint.dialers[index].connection, connection.bytes.queued > 0 {
-                write(connection, at: now, into: &heap)
+                write(connection)
             }
-        case .close, .closeMisaddressed: closeByDialer(index, endpoint, at: now, into: &heap)
+        case .close, .closeMisaddressed: closeByDialer(index, endpoint)
         case .closeRefused(let refusal):
-            closeByDialer(index, endpoint, at: now, into: &heap)
+            closeByDialer(index, endpoint)
             let peer = endpoint.dialers[index].link.peer
             let text = "cannot connect to member \(peer): \(refusal.text)"
             reportOnce(endpoint, peer, TransportRefusal(refusal.cause, text))
         }
-        planDeadline(endpoint, at: now, into: &heap)
+        planDeadline(endpoint)
     }
 
-    private func dial(
-        _ index: Int, _ endpoint: SimulatedEndpoint, at now: MonotonicTime,
-        into heap: inout EventHeap<WorldEvent>
-    ) {
+    private func dial(_ index: Int, _ endpoint: SimulatedEndpoint) {
         let link = endpoint.dialers[index].link
         guard let to = ids.firstIndex(of: link.peer).map({ addresses[$0] }) else { return }
         let connection = SimulatedConnection(
@@ -57,23 +51,17 @@ extension SimulatedNetwork {
         let path = self.link(connection.from, to)
         let time = now + delay(on: path)
         connection.lastArrivals.atAcceptor = time
-        heap.push(.network(.opening(connection.number)), at: time)
+        plan(.opening(connection.number), at: time)
     }
 
-    private func closeByDialer(
-        _ index: Int, _ endpoint: SimulatedEndpoint, at now: MonotonicTime,
-        into heap: inout EventHeap<WorldEvent>
-    ) {
+    private func closeByDialer(_ index: Int, _ endpoint: SimulatedEndpoint) {
         guard let connection = endpoint.dialers[index].connection else { return }
         endpoint.dialers[index].connection = nil
-        close(connection, .dialer, at: now, into: &heap)
+        close(connection, .dialer)
     }
 
     /// Lets the dialer's process handle a connection, as `OutboundConnection` does when its socket is ready.
-    func lookAsDialer(
-        _ connection: SimulatedConnection, at now: MonotonicTime,
-        into heap: inout EventHeap<WorldEvent>
-    ) {
+    func lookAsDialer(_ connection: SimulatedConnection) {
         let index = connection.index
         guard let endpoint = endpoints[connection.from],
             endpoint.dialers[index].connection === connection
@@ -82,12 +70,12 @@ extension SimulatedNetwork {
         case .connecting, .closed: return
         case .turnedAway:
             let action = endpoint.dialers[index].link.ended(at: now)
-            return perform(action, index, endpoint, at: now, into: &heap)
+            return perform(action, index, endpoint)
         case .connected, .over: break
         }
         if case .dialing = endpoint.dialers[index].link.state, case .connected = connection.dialer {
             let action = endpoint.dialers[index].link.connected(at: now)
-            perform(action, index, endpoint, at: now, into: &heap)
+            perform(action, index, endpoint)
         }
         if connection.answer.available > 0 {
             let action = connection.answer.withAvailable {
@@ -103,15 +91,15 @@ extension SimulatedNetwork {
                 }
                 if action != .none { noteCaughtDamage(connection.answer) }
             }
-            perform(action, index, endpoint, at: now, into: &heap)
+            perform(action, index, endpoint)
         }
         guard endpoint.dialers[index].connection === connection else { return }
         if case .over = connection.dialer {
             let action = endpoint.dialers[index].link.ended(at: now)
-            return perform(action, index, endpoint, at: now, into: &heap)
+            return perform(action, index, endpoint)
         }
         if connection.awaitsRoom, endpoint.dialers[index].link.isOpen {
-            write(connection, at: now, into: &heap)
+            write(connection)
         }
     }
 }

@@ -5,10 +5,7 @@ internal import Raft
 // The unordered network, in which each frame travels independently and can be lost, duplicated or reordered.
 extension SimulatedNetwork {
     /// Schedules the arrival of a frame. The frame may be dropped or duplicated.
-    func sendUnordered(
-        _ frame: Frame, from: Int, to: Int, at now: MonotonicTime,
-        into heap: inout EventHeap<WorldEvent>
-    ) {
+    func sendUnordered(_ frame: Frame, from: Int, to: Int) {
         let index = link(from, to)
         guard links[index].isOpen, !links[index].isCut else { return }
         var copies = 1
@@ -36,7 +33,7 @@ extension SimulatedNetwork {
             let flight = Flight(
                 from: from, to: to, channel: frame.channel, bytes: frame.bytes,
                 connection: links[index].connection, sent: now)
-            heap.push(.network(.frame(slot: slot(for: flight))), at: time)
+            plan(.frame(slot: slot(for: flight)), at: time)
         }
     }
 

@@ -49,7 +49,7 @@ final class SimulatedNetwork {
     var reports: [Report] = []
     /// The coverage points that were reached and have not been counted yet.
     var reached: [SimulationMark] = []
-    let docket: Docket
+    private let scheduler: Scheduler
 
     /// The members' transports, followed by those of impostors from another cluster. An element is nil if its process
     /// is not running.
@@ -70,11 +70,11 @@ final class SimulatedNetwork {
     var freeSlots: [Int] = []
 
     var count: Int { ids.count }
+    var now: MonotonicTime { scheduler.now }
+    var docket: Docket { scheduler.docket }
 
-    init(
-        members: [MemberID], profile: NetworkProfile, random: SplitMix64, docket: Docket
-    ) {
-        self.docket = docket
+    init(members: [MemberID], profile: NetworkProfile, random: SplitMix64, scheduler: Scheduler) {
+        self.scheduler = scheduler
         ids = members
         self.profile = profile
         secret =
@@ -109,49 +109,53 @@ final class SimulatedNetwork {
 
     func reach(_ mark: SimulationMark) { reached.append(mark) }
 
+    /// Schedules an event, which the world later passes to ``happen(_:)``.
+    func plan(_ event: NetworkEvent, at time: MonotonicTime) {
+        scheduler.heap.push(.network(event), at: time)
+    }
+
     // MARK: Faults
 
     /// Cuts a link, which is one direction between two members. Its connections time out if the cut lasts.
-    func cut(_ index: Int, at now: MonotonicTime, into heap: inout EventHeap<WorldEvent>) {
+    func cut(_ index: Int) {
         guard links[index].cut(at: now), profile.isOrdered else { return }
-        heap.push(
-            .network(.silence(link: index, cut: links[index].cutCount)), at: now + drawPatience())
+        plan(.silence(link: index, cut: links[index].cutCount), at: now + drawPatience())
     }
 
     /// Removes one of the faults that cut a link. After the last one, the packets that were held back are released.
-    func heal(_ index: Int, at now: MonotonicTime, into heap: inout EventHeap<WorldEvent>) {
+    func heal(_ index: Int) {
         let wasCut = links[index].isCut
         links[index].heal()
-        if wasCut, !links[index].isCut { cutEnded(index, at: now, into: &heap) }
+        if wasCut, !links[index].isCut { cutEnded(index) }
     }
 
     /// Clogs a link: its packets are held back, and all arrive at once when the last clog is removed.
     func clog(_ index: Int) { links[index].clog() }
 
     /// Removes one of the faults that hold a link's packets back. The packets arrive once no fault blocks the link.
-    func unclog(_ index: Int, at now: MonotonicTime, into heap: inout EventHeap<WorldEvent>) {
+    func unclog(_ index: Int) {
         links[index].unclog()
         if links[index].isBlocked { return }
         if !links[index].held.isEmpty { reach(.clogReleased) }
-        release(index, at: now, into: &heap)
+        release(index, at: now)
     }
 
     /// Heals all links, points every address at its real member again, and turns off random network faults.
-    func healAll(at now: MonotonicTime, into heap: inout EventHeap<WorldEvent>) {
+    func healAll() {
         isCalm = true
-        correctAll(at: now, into: &heap)
+        correctAll()
         for index in links.indices {
             let wasCut = links[index].isCut
             links[index].healAll()
             if wasCut {
-                cutEnded(index, at: now, into: &heap)
+                cutEnded(index)
             } else {
-                release(index, at: now, into: &heap)
+                release(index, at: now)
             }
         }
         // Now that packets get through again, a sender on a broken connection would receive a reset.
         for connection in alive where connection.isSevered {
-            tellBothEnds(of: connection, at: now, into: &heap)
+            tellBothEnds(of: connection)
         }
     }
 
@@ -159,28 +163,24 @@ final class SimulatedNetwork {
     ///
     /// The retransmission backoff grows during a cut, so the delay is up to the cut's duration, and at most a second.
     /// Sometimes the connections break instead, as if a firewall or NAT had forgotten them.
-    private func cutEnded(
-        _ index: Int, at now: MonotonicTime, into heap: inout EventHeap<WorldEvent>
-    ) {
+    private func cutEnded(_ index: Int) {
         guard !links[index].isBlocked else { return }
         guard profile.isOrdered, !links[index].held.isEmpty else {
-            return release(index, at: now, into: &heap)
+            return release(index, at: now)
         }
-        if oneIn(4) { sever(on: index, at: now, into: &heap) }
+        if oneIn(4) { sever(on: index) }
         let longest = min((now - links[index].cutSince).nanoseconds, 1_000_000_000)
         let pause = Interval(nanoseconds: random.next(below: longest + 1))
         reach(.heldUntilHealed)
-        release(index, at: now + pause, into: &heap)
+        release(index, at: now + pause)
     }
 
-    private func release(
-        _ index: Int, at time: MonotonicTime, into heap: inout EventHeap<WorldEvent>
-    ) {
+    private func release(_ index: Int, at time: MonotonicTime) {
         var held: [NetworkEvent] = []
         swap(&held, &links[index].held)
         for event in held {
             passed(event, at: time)
-            heap.push(.network(event), at: time)
+            plan(event, at: time)
         }
     }
 }

@@ -43,7 +43,7 @@ final class World {
         nemesis = random.split("nemesis")
         network = SimulatedNetwork(
             members: profile.ids, profile: profile.network, random: random.split("network"),
-            docket: docket)
+            scheduler: scheduler)
         network.reordersRarely = machines.isScripted
         var clocks: SplitMix64 = random.split("clocks")
         hosts = profile.ids.map { [scheduler] in

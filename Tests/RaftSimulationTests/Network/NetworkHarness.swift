@@ -9,10 +9,10 @@ import Testing
 /// A simulated network without members: the test says what they send, and keeps what they are told.
 final class NetworkHarness {
     let network: SimulatedNetwork
-    private let docket = Docket()
-    private var heap = EventHeap<WorldEvent>()
-    private(set) var now = MonotonicTime(nanoseconds: 1_000_000_000)
+    private let scheduler = Scheduler(SimulationProfile(), docket: Docket())
     private(set) var reports: [(at: MonotonicTime, member: Int, event: TransportEvent)] = []
+
+    var now: MonotonicTime { scheduler.now }
 
     init(members: UInt64 = 2, seed: UInt64 = 1, _ change: (inout NetworkProfile) -> Void = { _ in })
     {
@@ -21,7 +21,11 @@ final class NetworkHarness {
         change(&profile)
         network = SimulatedNetwork(
             members: (1...members).map { member($0) }, profile: profile,
-            random: SplitMix64(seed: seed), docket: docket)
+            random: SplitMix64(seed: seed), scheduler: scheduler)
+        scheduler.handler = { [unowned self] event in
+            if case .network(let event) = event { network.happen(event) }
+            collect()
+        }
     }
 
     /// Two members that have connected to each other on both channels.
@@ -40,7 +44,7 @@ final class NetworkHarness {
 
     func start(_ position: Int, cluster: UInt64? = 7) {
         let own = introduction(UInt64(position + 1), cluster: cluster)
-        network.start(position, as: own, at: now, into: &heap)
+        network.start(position, as: own)
     }
 
     /// Both members are there, where frames keep no order.
@@ -50,30 +54,30 @@ final class NetworkHarness {
     }
 
     func stop(_ position: Int, silently isSilent: Bool = false) {
-        network.stop(position, silently: isSilent, at: now, into: &heap)
+        network.stop(position, silently: isSilent)
         collect()
     }
 
     func introduce(_ position: Int, cluster: UInt64) {
         let own = introduction(UInt64(position + 1), cluster: cluster)
-        network.introduce(position, as: own, at: now, into: &heap)
+        network.introduce(position, as: own)
     }
 
     func pause(_ position: Int, for time: Interval) {
-        network.pause(position, until: now + time, into: &heap)
+        network.pause(position, until: now + time)
     }
 
-    func reset(_ from: Int, _ to: Int) { network.reset(from, to, at: now, into: &heap) }
+    func reset(_ from: Int, _ to: Int) { network.reset(from, to) }
     func cut(_ from: Int, _ to: Int) {
-        network.cut(network.link(from, to), at: now, into: &heap)
+        network.cut(network.link(from, to))
     }
     func heal(_ from: Int, _ to: Int) {
-        network.heal(network.link(from, to), at: now, into: &heap)
+        network.heal(network.link(from, to))
     }
-    func healAll() { network.healAll(at: now, into: &heap) }
+    func healAll() { network.healAll() }
     func clog(_ from: Int, _ to: Int) { network.clog(network.link(from, to)) }
     func unclog(_ from: Int, _ to: Int) {
-        network.unclog(network.link(from, to), at: now, into: &heap)
+        network.unclog(network.link(from, to))
     }
 
     /// Sends numbered frames in one turn.
@@ -83,23 +87,18 @@ final class NetworkHarness {
         for number in numbers {
             let frame = Frame(peer: network.ids[to], channel: channel, bytes: bytes(of: number))
             if network.profile.isOrdered {
-                network.send(frame, from: from, at: now)
+                network.send(frame, from: from)
             } else {
-                network.sendUnordered(frame, from: from, to: to, at: now, into: &heap)
+                network.sendUnordered(frame, from: from, to: to)
             }
         }
-        network.flush(from, at: now, into: &heap)
+        network.flush(from)
     }
 
     func run(for time: Interval) {
-        let end = now + time
-        while let (time, event) = heap.pop(before: end) {
-            now = time
-            if case .network(let event) = event { network.happen(event, at: now, into: &heap) }
-            collect()
-        }
-        now = end
-        #expect(docket.failure == nil, "\(String(describing: docket.failure))")
+        scheduler.run(for: time)
+        let failure = scheduler.docket.failure
+        #expect(failure == nil, "\(String(describing: failure))")
     }
 
     private func collect() {
