@@ -13,7 +13,7 @@ final class CallDriver: GroupPart {
     }
 
     /// Adds the calls from number `first` onward to the run's timeline, if one is being recorded.
-    func noteCalls(from first: Int) {
+    private func noteCalls(from first: Int) {
         guard let recorder else { return }
         for call in first..<calls.calls.count {
             recorder.called(call, calls.calls[call], at: now)
@@ -22,23 +22,31 @@ final class CallDriver: GroupPart {
 
     /// Creates one call for each command of a batch, and queues the batch on a member.
     func propose(
-        _ batch: ProposalBatch, _ digests: [UInt32], on member: SimulatedMember,
-        for origin: (Int) -> CallChecker.Origin
+        _ batch: ProposalBatch, on member: SimulatedMember, for origin: (Int) -> CallChecker.Origin
     ) -> Range<Int> {
-        let first = calls.calls.count
-        for (ordinal, digest) in digests.enumerated() {
-            _ = calls.make(
-                .command, on: member.position, for: origin(ordinal), digest: digest,
-                floor: group.checks.logs.lastCommitted)
-        }
-        noteCalls(from: first)
-        trace.add(.proposed, member.id, at: now, UInt64(first), UInt64(digests.count))
+        let first = makeCommands(batch, on: member, for: origin)
         if member.isUp {
             group.loops.input(.propose(first: first, batch), to: member)
         } else {
             for call in first..<calls.calls.count { finish(call, .rejected) }
         }
         return first..<calls.calls.count
+    }
+
+    /// Creates one call for each command of a batch, and returns the number of the first call.
+    func makeCommands(
+        _ batch: ProposalBatch, on member: SimulatedMember, for origin: (Int) -> CallChecker.Origin
+    ) -> Int {
+        let first = calls.calls.count
+        for (ordinal, command) in batch.commands.enumerated() {
+            _ = calls.make(
+                .command, on: member.position, for: origin(ordinal),
+                digest: CRC32C.checksum(Array(command), in: 0..<command.count),
+                floor: group.checks.logs.lastCommitted)
+        }
+        noteCalls(from: first)
+        trace.add(.proposed, member.id, at: now, UInt64(first), UInt64(batch.count))
+        return first
     }
 
     /// Creates a read call, and queues it on a member.

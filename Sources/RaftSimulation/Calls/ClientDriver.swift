@@ -52,9 +52,9 @@ final class ClientDriver: GroupPart {
             let call = machines.draw(
                 client, firstCall: group.requests.calls.calls.count, random: ticket.random)
             switch call {
-            case .propose(let batch, let digests):
-                all[client].open += digests.count
-                _ = group.requests.propose(batch, digests, on: member) { _ in .client(client) }
+            case .propose(let batch):
+                all[client].open += batch.count
+                _ = group.requests.propose(batch, on: member) { _ in .client(client) }
             case .read(let consistency):
                 all[client].open += 1
                 _ = group.requests.read(consistency, on: member, for: .client(client))

@@ -179,8 +179,8 @@ public final class SimulatedCluster<Machine: StateMachine & ~Copyable> {
     /// - Returns: One call id for each command.
     public func propose(_ commands: [Machine.Command], on id: MemberID) -> [CallID] {
         group.recorder?.asks(commands)
-        let (batch, digests) = machines.encode(commands, for: group.requests.calls.calls.count)
-        return group.requests.propose(batch, digests, on: member(id)) { _ in .hand }
+        let batch = machines.encode(commands, for: group.requests.calls.calls.count)
+        return group.requests.propose(batch, on: member(id)) { _ in .hand }
             .map { CallID(rawValue: $0) }
     }
 

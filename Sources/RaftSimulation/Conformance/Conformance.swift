@@ -123,7 +123,7 @@ private struct MachineExamination<Machine: StateMachine & ~Copyable> {
     mutating func apply(_ next: (inout SplitMix64) -> Machine.Command) {
         var commands: [Machine.Command] = []
         for _ in 0...random.next(below: 3) { commands.append(next(&random)) }
-        let (batch, _) = machines.encode(commands, for: Int(sequence))
+        let batch = machines.encode(commands, for: Int(sequence))
         guard docket.failure == nil else { return }
         var writer = ByteWriter()
         for bytes in batch.commands {

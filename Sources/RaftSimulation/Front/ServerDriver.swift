@@ -165,24 +165,14 @@ final class ServerDriver: GroupPart {
         case .operate(let token, let operation):
             mark(.operationOfServer)
             let batch = ProposalBatch(operation)
-            let bytes = Array(batch.commands[0])
-            let call = group.requests.calls.make(
-                .command, on: member.position, for: .operation(token: token),
-                digest: CRC32C.checksum(bytes, in: 0..<bytes.count),
-                floor: group.checks.logs.lastCommitted)
-            group.requests.noteCalls(from: call)
-            trace.add(.proposed, member.id, at: now, UInt64(call), 1)
-            group.requests.propose(call, batch, member, moment)
-        case .propose(let token, let batch, let digests):
-            let first = group.requests.calls.calls.count
-            for (ordinal, digest) in digests.enumerated() {
-                _ = group.requests.calls.make(
-                    .command, on: member.position,
-                    for: .server(token: token, ordinal: ordinal), digest: digest,
-                    floor: group.checks.logs.lastCommitted)
+            let call = group.requests.makeCommands(batch, on: member) { _ in
+                .operation(token: token)
             }
-            group.requests.noteCalls(from: first)
-            trace.add(.proposed, member.id, at: now, UInt64(first), UInt64(digests.count))
+            group.requests.propose(call, batch, member, moment)
+        case .propose(let token, let batch):
+            let first = group.requests.makeCommands(batch, on: member) {
+                .server(token: token, ordinal: $0)
+            }
             group.requests.propose(first, batch, member, moment)
         case .read(let token, let consistency, let timeout):
             let call = group.requests.makeRead(

@@ -68,7 +68,7 @@ package final class SimulatedNode<Machine: StateMachine & ~Copyable> {
         guard !batch.isEmpty else { return }
         lastToken += 1
         proposals[lastToken] = Proposal(unanswered: batch.count, completion: completion)
-        calls.queued.append(.propose(lastToken, batch, digests: batch.digests))
+        calls.queued.append(.propose(lastToken, batch))
     }
 
     package func submit(

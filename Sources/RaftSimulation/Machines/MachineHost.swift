@@ -133,15 +133,11 @@ protocol MachineHost: AnyObject {
     /// Whether the workload has commands for session clients.
     var hasSessions: Bool { get }
 
-    /// Encodes the workload command with this number under an idempotency token, and returns it with its checksum.
-    func tokenBatch(
-        _ number: Int, _ token: CommandToken
-    ) -> (batch: ProposalBatch, digests: [UInt32])
+    /// Encodes the workload command with this number under an idempotency token.
+    func tokenBatch(_ number: Int, _ token: CommandToken) -> ProposalBatch
 
-    /// Encodes a session client's command with its session id and sequence number, and returns it with its checksum.
-    func sessionBatch(
-        _ client: Int, _ stamp: SessionStamp
-    ) -> (batch: ProposalBatch, digests: [UInt32])
+    /// Encodes a session client's command with its session id and sequence number.
+    func sessionBatch(_ client: Int, _ stamp: SessionStamp) -> ProposalBatch
 
     /// The expected checksum of the output for the nth execution of a client's command.
     func sessionDigest(_ client: Int, times: Int) -> UInt32
@@ -228,7 +224,7 @@ struct ReferenceEntry {
 
 /// A call drawn from a workload, encoded.
 enum DrawnCall {
-    case propose(ProposalBatch, digests: [UInt32])
+    case propose(ProposalBatch)
     case read(ReadConsistency)
     case nothing
 }
@@ -245,7 +241,7 @@ enum ServerEvent {
 /// A request from a server to its member.
 enum ServerRound {
     case operate(UInt64, SessionOperation)
-    case propose(UInt64, ProposalBatch, digests: [UInt32])
+    case propose(UInt64, ProposalBatch)
     case read(UInt64, ReadConsistency, timeout: Interval?)
     case admin(AdminCall)
 }

@@ -35,7 +35,7 @@ extension Machines where Machine: ~Copyable {
 
     func takeRound(of server: Int) -> ServerRound? {
         let round = nextRound(of: seats[server])
-        if let recorder, case .propose(_, let batch, _)? = round {
+        if let recorder, case .propose(_, let batch)? = round {
             recorder.asks(batch) { reader throws(DecodingFailure) in
                 try Machine.readCommand(from: &reader)
             }
@@ -47,9 +47,7 @@ extension Machines where Machine: ~Copyable {
         if let calls = seat.calls { return calls.due.popFirst() }
         guard let server = seat.server else { return nil }
         if let (token, operation) = server.takeOperation() { return .operate(token, operation) }
-        if let (token, batch) = server.takeBatch() {
-            return .propose(token, batch, digests: batch.digests)
-        }
+        if let (token, batch) = server.takeBatch() { return .propose(token, batch) }
         guard let read = server.takeRead() else { return nil }
         return .read(read.token, read.consistency, timeout: nil)
     }

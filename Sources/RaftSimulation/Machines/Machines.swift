@@ -349,17 +349,14 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
         case nil: return .nothing
         case .propose(let drawn):
             recorder?.asks(drawn)
-            let (batch, digests) = encode(drawn, for: firstCall)
-            return .propose(batch, digests: digests)
+            return .propose(encode(drawn, for: firstCall))
         case .observe(let consistency, let body):
             observations[firstCall] = body
             return .read(consistency)
         }
     }
 
-    func encode(
-        _ commands: [Machine.Command], for firstCall: Int
-    ) -> (ProposalBatch, [UInt32]) {
+    func encode(_ commands: [Machine.Command], for firstCall: Int) -> ProposalBatch {
         for (offset, command) in commands.enumerated() {
             self.commands[firstCall + offset] = command
         }
@@ -370,7 +367,7 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
                 "a command", command, Array(bytes), read: Machine.readCommand,
                 write: Machine.write(command:to:))
         }
-        return (batch, batch.digests)
+        return batch
     }
 
     /// The checksum of a command's output, which is the same for its first execution and for a deduplicated retry.
@@ -389,9 +386,4 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
         }
         return writer.bytes
     }
-}
-
-extension ProposalBatch {
-    /// The checksums of the commands.
-    var digests: [UInt32] { commands.map { CRC32C.checksum(Array($0), in: 0..<$0.count) } }
 }

@@ -10,9 +10,7 @@ extension Machines where Machine: ~Copyable {
         stations[member].applier.sessions.hasClients(at: stations[member].applier.now)
     }
 
-    func sessionBatch(
-        _ client: Int, _ stamp: SessionStamp
-    ) -> (batch: ProposalBatch, digests: [UInt32]) {
+    func sessionBatch(_ client: Int, _ stamp: SessionStamp) -> ProposalBatch {
         guard let sessions = workload.sessions else {
             preconditionFailure("client \(client) has nothing to call in a session")
         }
@@ -20,12 +18,10 @@ extension Machines where Machine: ~Copyable {
         let command = sessions.command(client)
         batch.append(as: stamp) { Machine.write(command: command, to: &$0) }
         recorder?.asks([command])
-        return (batch, batch.digests)
+        return batch
     }
 
-    func tokenBatch(
-        _ number: Int, _ token: CommandToken
-    ) -> (batch: ProposalBatch, digests: [UInt32]) {
+    func tokenBatch(_ number: Int, _ token: CommandToken) -> ProposalBatch {
         guard let sessions = workload.sessions else {
             preconditionFailure("there is no command \(number) for a token")
         }
@@ -33,7 +29,7 @@ extension Machines where Machine: ~Copyable {
         let command = sessions.command(number)
         batch.append(as: token) { Machine.write(command: command, to: &$0) }
         recorder?.asks([command])
-        return (batch, batch.digests)
+        return batch
     }
 
     func sessionDigest(_ client: Int, times: Int) -> UInt32 {

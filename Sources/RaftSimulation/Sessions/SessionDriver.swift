@@ -62,10 +62,10 @@ final class SessionDriver: GroupPart {
     }
 
     private func propose(_ stamp: SessionStamp, _ client: Int, on member: SimulatedMember) {
-        let (batch, digests) = machines.sessionBatch(number(client), stamp)
+        let batch = machines.sessionBatch(number(client), stamp)
         // Register the call before making it, because it may end at once.
         sessionClients[client].proposed(stamp, as: group.requests.calls.calls.count)
-        _ = group.requests.propose(batch, digests, on: member) { _ in .session(client) }
+        _ = group.requests.propose(batch, on: member) { _ in .session(client) }
     }
 
     /// Proposes one of a session client's two commands for idempotency tokens; `which` is 0 or 1. The workload
@@ -74,18 +74,16 @@ final class SessionDriver: GroupPart {
         _ token: CommandToken, _ which: Int, _ client: Int, on member: SimulatedMember
     ) {
         let command = number(sessionClients.count + 2 * client + which)
-        let (batch, digests) = machines.tokenBatch(command, token)
+        let batch = machines.tokenBatch(command, token)
         namedCalls[group.requests.calls.calls.count] = command
-        _ = group.requests.propose(batch, digests, on: member) { _ in .session(client) }
+        _ = group.requests.propose(batch, on: member) { _ in .session(client) }
     }
 
     /// Proposes a session operation, and returns the number of its call.
     func operate(
         _ operation: SessionOperation, on member: SimulatedMember, for origin: CallChecker.Origin
     ) -> Int {
-        let batch = ProposalBatch(operation)
-        let digest = batch.commands.map { CRC32C.checksum(Array($0), in: 0..<$0.count) }
-        return group.requests.propose(batch, digest, on: member) { _ in origin }.lowerBound
+        group.requests.propose(ProposalBatch(operation), on: member) { _ in origin }.lowerBound
     }
 
     /// Passes the outcome of a call to a session client, and checks that a retry has got the same reply as before.

@@ -23,9 +23,7 @@ extension SimulatedCluster where Machine: ~Copyable {
         var batch = ProposalBatch()
         batch.append(as: stamp) { Machine.write(command: command, to: &$0) }
         group.recorder?.asks([command])
-        let calls = group.requests.propose(batch, batch.digests, on: member(id)) {
-            _ in .hand
-        }
+        let calls = group.requests.propose(batch, on: member(id)) { _ in .hand }
         return CallID(rawValue: calls.lowerBound)
     }
 
