@@ -108,6 +108,12 @@ final class SnapshotJobChecker: GroupPart {
         member.rules.snapshots.requested(through: applied)
     }
 
+    /// Asks a member for a snapshot from outside its event loop, and schedules an iteration at once.
+    func startSnapshot(on member: SimulatedMember) {
+        requestSnapshot(on: member)
+        group.loops.plan(member, after: .milliseconds(0))
+    }
+
     /// Takes a backup of a member's newest snapshot. It reads a copy of the disk, so the member is not affected.
     func checkBackup(of member: SimulatedMember, _ random: inout SplitMix64) {
         guard member.isServing, let identity = member.replica?.identity else { return }

@@ -64,8 +64,7 @@ struct CorruptionDrill {
             let index = group.checks.logs.lastCommitted
             _ = group.transfers.transfer(asking: leader, to: nil)
             drill.wait(.seconds(1)) { group.machines.applied(member.position).index > index }
-            group.snapshots.requestSnapshot(on: member)
-            group.loops.plan(member, after: .milliseconds(0))
+            group.snapshots.startSnapshot(on: member)
         } else {
             drill.transfer()
         }

@@ -14,8 +14,7 @@ package struct DamageDrill {
     package init?<Machine: ~Copyable>(_ cluster: SimulatedCluster<Machine>, random: SplitMix64) {
         drill = Drill(cluster.group, among: cluster.group.members, random: random) { _, _ in }
         guard drill.leader != nil, members.count > 1,
-            members.count == cluster.configuration.members.count,
-            members.allSatisfy({ $0.isServing && $0.trouble.loss == nil })
+            members.count == cluster.configuration.members.count, drill.isIntact
         else { return nil }
     }
 
@@ -64,9 +63,7 @@ package struct DamageDrill {
             }
             member.trouble.noteDamage(to: [place.path])
         } else {
-            _ = group.troubles.damage(
-                member,
-                DiskDamage(.rot, drill.flip() ? .log : .snapshot, choice: drill.random.next()))
+            drill.damage(member, .rot, drill.flip() ? .log : .snapshot)
         }
         group.values.scrub([member])
         let files: SnapshotFiles = SnapshotFiles(disk: member.disk)
@@ -121,8 +118,7 @@ package struct DamageDrill {
             guard drill.flip() else { return }
             group.scheduler.run(for: .milliseconds(drill.random.next(below: 20)))
             for member in victims where member.isServing {
-                group.snapshots.requestSnapshot(on: member)
-                group.loops.plan(member, after: .milliseconds(0))
+                group.snapshots.startSnapshot(on: member)
             }
         }
         guard use == nil, victims.map(\.values.stateNumber) != states else { return }

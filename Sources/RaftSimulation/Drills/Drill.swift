@@ -26,6 +26,9 @@ final class Drill {
     /// The leader, unless the run has failed.
     var leader: SimulatedMember? { group.failure == nil ? group.leader : nil }
 
+    /// True if every healthy member is serving, and none has lost data.
+    var isIntact: Bool { healthy.allSatisfy { $0.isServing && $0.trouble.loss == nil } }
+
     func isVoter(_ member: SimulatedMember) -> Bool {
         group.checks.logs.electorate.sets.allSatisfy { $0.contains(member.id) }
     }
@@ -36,6 +39,20 @@ final class Drill {
     }
 
     func flip() -> Bool { random.below(2) == 0 }
+
+    /// Picks a healthy member that is not the leader, and without which the others are still a quorum.
+    func pickVictim(besides leader: SimulatedMember) -> SimulatedMember? {
+        random.pick(healthy.filter { $0 !== leader && isDispensable($0) })
+    }
+
+    /// Damages a random part of a member's files, whatever the fault budget allows.
+    /// - Returns: True if there was something to damage.
+    @discardableResult
+    func damage(_ member: SimulatedMember, _ kind: DiskDamage.Kind, _ place: DiskDamage.Place)
+        -> Bool
+    {
+        group.troubles.damage(member, DiskDamage(kind, place, choice: random.next()))
+    }
 
     /// Runs until a condition holds or the time is over, and returns whether the condition holds.
     @discardableResult
@@ -55,8 +72,7 @@ final class Drill {
     /// Has a member take a snapshot, and waits for it.
     func snapshot(_ member: SimulatedMember) {
         guard member.isServing else { return }
-        group.snapshots.requestSnapshot(on: member)
-        group.loops.plan(member, after: .milliseconds(0))
+        group.snapshots.startSnapshot(on: member)
         let isDone = wait(.seconds(30)) { member.replica?.isTakingSnapshot != true }
         guard !isDone else { return }
         group.fail(
@@ -102,7 +118,7 @@ extension SimulatedCluster where Machine: ~Copyable {
             self.demand($0, of: $1, max(time, self.replayTime))
         }
         let healthy = drill.healthy
-        guard healthy.allSatisfy({ $0.isServing && $0.trouble.loss == nil }),
+        guard drill.isIntact,
             group.members.allSatisfy({ member in !member.isUp || healthy.contains { $0 === member }
             }),
             group.checks.logs.decides(healthy.map(\.id)),
@@ -111,14 +127,14 @@ extension SimulatedCluster where Machine: ~Copyable {
         else { return }
         drill.converge("a healed majority elects a leader, ends every call, and converges")
         runRepairRounds(drill)
-        guard drill.healthy.allSatisfy({ $0.isServing && $0.trouble.loss == nil }) else { return }
+        guard drill.isIntact else { return }
         switch drill.random.below(3) {
         case 0: MembershipDrills(drill).overwriteChange()
         case 1: MembershipDrills(drill).demoteAndPromote()
         default: MembershipDrills(drill).delaySuccessor()
         }
         // Do not damage the leader's snapshot if the state machine reads its state from that file, and would fail.
-        let repairs = RepairDrills(drill, mayDamageLeader: Machine._disk == nil)
+        let repairs = RepairDrills(drill: drill, mayDamageLeader: Machine._disk == nil)
         switch drill.random.below(4) {
         case 0: repairs.leaveFollowerBehind()
         case 1: repairs.damageMember()
@@ -127,9 +143,7 @@ extension SimulatedCluster where Machine: ~Copyable {
             if corruption.isPossible { corruption.run() } else { repairs.damageMember() }
         }
         if drill.random.below(4) == 0 { MembershipDrills(drill).removeAbsentMember() }
-        guard drill.leader != nil,
-            drill.healthy.allSatisfy({ $0.isServing && $0.trouble.loss == nil })
-        else { return }
+        guard drill.leader != nil, drill.isIntact else { return }
         switch drill.random.below(6) {
         case 0: RestartDrills(drill: drill).bootWithWrongClock()
         case 1: RestartDrills(drill: drill).damageMajority()

@@ -25,10 +25,7 @@ struct Maintenance {
         let chosen = group.members[random.below(group.members.count)]
         let member = random.below(3) == 0 ? group.leader ?? chosen : chosen
         if random.below(4) == 0 { group.snapshots.checkBackup(of: member, &random) }
-        if member.isServing {
-            group.snapshots.requestSnapshot(on: member)
-            group.loops.plan(member, after: .milliseconds(0))
-        }
+        if member.isServing { group.snapshots.startSnapshot(on: member) }
         // Sometimes wait only briefly before the next snapshot request, so that it arrives while this snapshot is in
         // progress, or before any new entry is applied.
         let limit = random.below(3) == 0 ? 3_000_000 : longestPause

@@ -76,9 +76,7 @@ struct MembershipDrills {
 
     /// A member is removed while it is down, and comes back, sometimes with a damaged log.
     func removeAbsentMember() {
-        guard let leader = drill.leader,
-            let subject = drill.random.pick(
-                drill.healthy.filter { $0 !== leader && drill.isDispensable($0) })
+        guard let leader = drill.leader, let subject = drill.pickVictim(besides: leader)
         else { return }
         group.supervisor.crash(subject, .kill)
         _ = try? group.changes.beginChange([.remove(subject.id)], asking: leader)
@@ -86,9 +84,7 @@ struct MembershipDrills {
         drill.converge("a membership change that has begun is finished", without: subject)
         // Wait until the leader stops replicating to the removed member, which does not answer.
         group.scheduler.run(for: group.profile.options.core.electionTimeoutMaximum)
-        if drill.flip() {
-            _ = group.troubles.damage(subject, DiskDamage(.rot, .log, choice: drill.random.next()))
-        }
+        if drill.flip() { drill.damage(subject, .rot, .log) }
         group.supervisor.start(subject)
         guard !group.isMember(subject), !drill.wait(.seconds(30), until: { !subject.isUp }) else {
             return

@@ -4,17 +4,14 @@ internal import Raft
 
 /// Drills in which a member needs a snapshot from the leader, and the first attempt fails.
 struct RepairDrills {
-    private let drill: Drill
-    private let mayDamageLeader: Bool
+    let drill: Drill
+    let mayDamageLeader: Bool
     private var group: SimulatedGroup { drill.group }
-
-    init(_ drill: Drill, mayDamageLeader: Bool) {
-        (self.drill, self.mayDamageLeader) = (drill, mayDamageLeader)
-    }
 
     /// A follower's log or newest snapshot is damaged, and the follower restarts.
     func damageMember() {
-        guard let leader = drill.leader, let victim = pickVictim(besides: leader) else { return }
+        guard let leader = drill.leader, let victim = drill.pickVictim(besides: leader)
+        else { return }
         // Take up to two snapshots with no entry in between. A repeated snapshot at the same index must not make the
         // member delete the log that follows its older snapshot.
         for _ in 0..<drill.random.below(3) { drill.snapshot(victim) }
@@ -22,7 +19,7 @@ struct RepairDrills {
         if drill.flip() { drill.transfer(without: victim) }
         drill.converge("a leader is found after a transfer")
         guard drill.leader != nil, drill.leader !== victim else { return }
-        if drill.random.below(3) == 0, mayDamageLeader, damage(victim, .rot, .snapshot) {
+        if drill.random.below(3) == 0, mayDamageLeader, drill.damage(victim, .rot, .snapshot) {
             group.snapshots.checkBackup(of: victim, &drill.random)
             if drill.flip() {
                 // The member's newest snapshot is now damaged. Fill its disk, which must not make it delete the older
@@ -33,7 +30,7 @@ struct RepairDrills {
                 group.scheduler.run(for: .seconds(1))
             }
         } else {
-            guard damage(victim, .rot, .log) else { return }
+            guard drill.damage(victim, .rot, .log) else { return }
         }
         group.supervisor.crash(victim, .kill)
         victim.disk.dropCaches()
@@ -43,7 +40,8 @@ struct RepairDrills {
 
     /// Makes the leader compact entries that a stopped follower lacks, and then restarts that follower.
     func leaveFollowerBehind() {
-        guard let leader = drill.leader, let victim = pickVictim(besides: leader) else { return }
+        guard let leader = drill.leader, let victim = drill.pickVictim(besides: leader)
+        else { return }
         group.supervisor.crash(victim, .kill)
         drill.transfer(without: victim)
         drill.snapshot(leader)
@@ -59,17 +57,13 @@ struct RepairDrills {
         bringBack(victim)
     }
 
-    private func pickVictim(besides leader: SimulatedMember) -> SimulatedMember? {
-        drill.random.pick(drill.healthy.filter { $0 !== leader && drill.isDispensable($0) })
-    }
-
     /// Starts a member that may need a snapshot, and either damages that snapshot or interrupts its transfer.
     private func bringBack(_ victim: SimulatedMember) {
         guard let leader = drill.leader else { return }
         let isInterrupted = !mayDamageLeader || drill.flip()
         if !isInterrupted {
             drill.snapshot(leader)
-            _ = damage(leader, drill.flip() ? .rot : .unreadable, .snapshot)
+            drill.damage(leader, drill.flip() ? .rot : .unreadable, .snapshot)
         }
         let parts = victim.rules.snapshots.acceptedParts + drill.random.below(2)
         group.supervisor.start(victim)
@@ -86,11 +80,5 @@ struct RepairDrills {
         }
         drill.wait(.seconds(2)) { victim.isLost || victim.isServing }
         drill.converge("a member gets a snapshot from the leader though nobody writes")
-    }
-
-    private func damage(
-        _ member: SimulatedMember, _ kind: DiskDamage.Kind, _ place: DiskDamage.Place
-    ) -> Bool {
-        group.troubles.damage(member, DiskDamage(kind, place, choice: drill.random.next()))
     }
 }

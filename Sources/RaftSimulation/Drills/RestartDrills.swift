@@ -55,10 +55,7 @@ struct RestartDrills {
         group.scheduler.run(for: .milliseconds(200))
         for member in members {
             group.supervisor.crash(member, .kill)
-            if member !== intact {
-                _ = group.troubles.damage(
-                    member, DiskDamage(.rot, .log, choice: drill.random.next()))
-            }
+            if member !== intact { drill.damage(member, .rot, .log) }
             member.disk.dropCaches()
         }
         for member in members { group.supervisor.start(member) }

@@ -12,10 +12,7 @@ extension SimulatedCluster where Machine: ~Copyable {
         var waiting: [SimulatedMember] = members
         var found: String = ""
         for _ in 0..<20 where failure == nil && !waiting.isEmpty {
-            for member in waiting {
-                group.snapshots.requestSnapshot(on: member)
-                group.loops.plan(member, after: .milliseconds(0))
-            }
+            for member in waiting { group.snapshots.startSnapshot(on: member) }
             _ = run(within: .seconds(30)) {
                 waiting.allSatisfy { $0.replica?.isTakingSnapshot != true }
             }
