@@ -12,9 +12,7 @@ extension SimulatedCluster where Machine: ~Copyable {
                 return member.replica?.logBytes ?? 0 > 10 * max(least, state, member.manifestBytes)
             }.map(\.id)
         }
-        guard failure == nil, !run(within: .seconds(10), until: { overgrown().isEmpty }),
-            failure == nil
-        else { return }
+        guard timesOut(after: .seconds(10), awaiting: { overgrown().isEmpty }) else { return }
         group.fail(
             "a log that has outgrown the state brings a snapshot",
             found:

@@ -52,6 +52,12 @@ extension SimulatedCluster where Machine: ~Copyable {
         runDrills(among: usable, within: time)
     }
 
+    /// Runs until a condition holds, unless the run has already failed.
+    /// - Returns: True if the time has passed without the condition, and without any other failure.
+    func timesOut(after time: Interval, awaiting condition: () -> Bool) -> Bool {
+        failure == nil && !run(within: time, until: condition) && failure == nil
+    }
+
     /// Requires that an additional Raft group converges and serves, if the healed hosts have a majority of its members.
     private func demandLiveness(on hosts: [MemberID], within time: Interval) {
         let core: [SimulatedMember] = usableMembers.filter { hosts.contains($0.host.id) }
@@ -73,8 +79,7 @@ extension SimulatedCluster where Machine: ~Copyable {
                 return staying.contains(where: known.contains)
             }
         }
-        guard failure == nil, !run(within: time, until: { unaware().isEmpty }), failure == nil
-        else { return }
+        guard timesOut(after: time, awaiting: { unaware().isEmpty }) else { return }
         group.fail(
             "who was removed learns of it",
             found: "removed members \(unaware().map(\.id)) are still running: \(states)",
@@ -118,7 +123,7 @@ extension SimulatedCluster where Machine: ~Copyable {
         func busy() -> [SimulatedMember] {
             core.filter { machines.seats[$0.position].server?.isIdle == false }
         }
-        if !run(within: .seconds(5), until: { busy().isEmpty }), failure == nil {
+        if timesOut(after: .seconds(5), awaiting: { busy().isEmpty }) {
             return group.fail(
                 "a server answers all it was asked",
                 found: "after 5 s idle, \(busy().map(\.id)) still have unanswered requests",
@@ -182,7 +187,7 @@ extension SimulatedCluster where Machine: ~Copyable {
 
     func demand(_ property: String, of core: [SimulatedMember], _ time: Interval) {
         let isAtRest = { self.hasEndedCalls(of: core) && self.isConverged(core) }
-        guard failure == nil, !run(within: time, until: isAtRest), failure == nil else { return }
+        guard timesOut(after: time, awaiting: isAtRest) else { return }
         let positions: [Int] = core.filter(\.isServing).map(\.position)
         if Set(positions.map { machines.applied($0).index }).count == 1,
             Set(positions.map { machines.stateHash($0) }).count > 1

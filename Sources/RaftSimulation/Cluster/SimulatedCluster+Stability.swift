@@ -23,9 +23,7 @@ extension SimulatedCluster where Machine: ~Copyable {
     /// Requires that an entry advances cluster time past each deadline of the state machine, even
     /// without client writes.
     private func demandTimers(of core: [SimulatedMember]) {
-        guard failure == nil, !run(within: .seconds(2), until: { !self.isOverdue(core) }),
-            failure == nil
-        else { return }
+        guard timesOut(after: .seconds(2), awaiting: { !self.isOverdue(core) }) else { return }
         let deadlines = core.map { member in
             let deadline = machines.nextDeadline(member.position)
             return "\(member.id) \(deadline.map { "\($0)" } ?? "none")"
@@ -104,7 +102,7 @@ extension SimulatedCluster where Machine: ~Copyable {
         var random = SplitMix64(seed: seed).split("transfer")
         for _ in 0..<10 {
             guard let leader = group.leader, let term = leader.standing?.term,
-                let successor = random.pick(core.filter { $0 !== leader && mayLead($0) }),
+                let successor = random.pick(core.filter { $0 !== leader && group.isVoter($0) }),
                 let asked = random.pick(core)
             else { return }
             _ = group.transfers.transfer(asking: asked, to: .member(successor.id))
@@ -118,16 +116,10 @@ extension SimulatedCluster where Machine: ~Copyable {
             expected: "the transfer target leads the next term")
     }
 
-    private func mayLead(_ member: SimulatedMember) -> Bool {
-        group.checks.logs.electorate.sets.allSatisfy { $0.contains(member.id) }
-    }
-
     /// Requires that no member keeps refusing writes that add data once all disks have free space.
     private func demandRoom(of core: [SimulatedMember]) {
         func refusing() -> [MemberID] { core.map(\.id).filter(refusesGrowth) }
-        guard failure == nil, !run(within: .seconds(5), until: { refusing().isEmpty }),
-            failure == nil
-        else { return }
+        guard timesOut(after: .seconds(5), awaiting: { refusing().isEmpty }) else { return }
         group.fail(
             "data may grow where there is room",
             found: "after 5 s idle, \(refusing()) still refuse writes that add data",

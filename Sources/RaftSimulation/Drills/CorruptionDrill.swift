@@ -14,7 +14,7 @@ struct CorruptionDrill {
     var isPossible: Bool {
         guard let leader = drill.leader, canSendChecksums else { return false }
         return interval <= .seconds(2) && group.machines.wholeState(leader.position)?.hash != nil
-            && drill.healthy.count(where: drill.isVoter) > 1
+            && drill.healthy.count(where: group.isVoter) > 1
     }
 
     /// False if the control queue may not hold two frames. A leader sends its state checksum right after its commit

@@ -29,10 +29,6 @@ final class Drill {
     /// True if every healthy member is serving, and none has lost data.
     var isIntact: Bool { healthy.allSatisfy { $0.isServing && $0.trouble.loss == nil } }
 
-    func isVoter(_ member: SimulatedMember) -> Bool {
-        group.checks.logs.electorate.sets.allSatisfy { $0.contains(member.id) }
-    }
-
     /// Whether the other members have a majority without this one.
     func isDispensable(_ member: SimulatedMember) -> Bool {
         group.checks.logs.decides(healthy.filter { $0 !== member }.map(\.id))
@@ -83,7 +79,7 @@ final class Drill {
     /// Appends an entry without a command, by transferring leadership to the given voter or to any other.
     func transfer(to wanted: SimulatedMember? = nil, without absent: SimulatedMember? = nil) {
         guard let leader else { return }
-        let voters = healthy.filter { $0 !== leader && $0 !== absent && isVoter($0) }
+        let voters = healthy.filter { $0 !== leader && $0 !== absent && group.isVoter($0) }
         guard let successor = wanted ?? random.pick(voters), successor !== leader else { return }
         _ = group.transfers.transfer(asking: leader, to: .member(successor.id))
         wait { leader.transfers.isEmpty }

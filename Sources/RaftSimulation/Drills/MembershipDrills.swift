@@ -21,7 +21,7 @@ struct MembershipDrills {
             .partition(drill.flip() ? .mute(target) : .isolate(target), lasting: .seconds(2)),
             for: group)
         let change: MembershipChange =
-            drill.isVoter(subject) && drill.flip() ? .demote(subject.id) : .remove(subject.id)
+            group.isVoter(subject) && drill.flip() ? .demote(subject.id) : .remove(subject.id)
         // In one run in three, a disk error makes the leader exit while the membership change is uncommitted. The term
         // decides that instead of a random draw, so that later draws stay the same.
         if term.rawValue.isMultiple(of: 3) {
@@ -38,7 +38,7 @@ struct MembershipDrills {
 
     /// A voter becomes a learner, serves a read, and is promoted while another voter is paused.
     func demoteAndPromote() {
-        let voters = drill.healthy.filter(drill.isVoter)
+        let voters = drill.healthy.filter(group.isVoter)
         guard drill.leader != nil, voters.count > 1, let subject = drill.random.pick(voters),
             let asked = drill.random.pick(drill.healthy)
         else { return }
@@ -60,7 +60,7 @@ struct MembershipDrills {
     func delaySuccessor() {
         guard let leader = drill.leader,
             let successor = drill.random.pick(
-                drill.healthy.filter { $0 !== leader && drill.isVoter($0) })
+                drill.healthy.filter { $0 !== leader && group.isVoter($0) })
         else { return }
         let pause = group.profile.options.core.electionTimeoutMinimum * 2
         group.faults.strike(.pause(.member(successor.id), lasting: pause), for: group)

@@ -121,6 +121,11 @@ final class SimulatedGroup {
         checks.logs.electorate.members.contains(member.id)
     }
 
+    /// True if the member is a voter in the committed configuration, and in both halves of a joint one.
+    func isVoter(_ member: SimulatedMember) -> Bool {
+        checks.logs.electorate.sets.allSatisfy { $0.contains(member.id) }
+    }
+
     /// The member that considers itself leader in the highest term.
     var leader: SimulatedMember? {
         var best: (member: SimulatedMember, term: Term)?

@@ -21,8 +21,8 @@ extension SimulatedCluster where Machine: ~Copyable {
             _ = run(within: .seconds(1)) { member.isUp }
             demand(property, of: core, replayTime)
         }
-        guard core.count == group.checks.logs.electorate.members.count, failure == nil,
-            !run(within: .seconds(10), until: { self.hasRisen(core, to: newest) }), failure == nil
+        guard core.count == group.checks.logs.electorate.members.count,
+            timesOut(after: .seconds(10), awaiting: { self.hasRisen(core, to: newest) })
         else { return }
         let versions = core.map { "\($0.id) at version \(machines.version($0.position))" }
         group.fail(
