@@ -34,7 +34,7 @@ extension Fault {
             return FaultExtent(members: members, lasting: time, needsProcess: true)
         case .pause(let target, let time), .stallDisk(let target, let time),
             .fillDisk(let target, _, let time), .slowDisk(let target, _, let time),
-            .freezeClock(let target, let time):
+            .freezeClock(let target, let time), .wrongAddress(let target, _, let time):
             return FaultExtent(members: [id(target)], lasting: time)
         case .partition(let partition, let time), .flap(let partition, _, _, let time):
             let cuts = partition.cuts(among: members, resolving: id)
@@ -44,8 +44,6 @@ extension Fault {
             return FaultExtent(links: [.init(from: id(from), to: id(to))], lasting: time)
         case .reset(let from, let to):
             return FaultExtent(links: [.init(from: id(from), to: id(to))], lasting: none)
-        case .wrongAddress(let target, _, let time):
-            return FaultExtent(members: [id(target)], lasting: time)
         case .foreignCluster(let members, let time):
             return FaultExtent(members: members, lasting: time)
         case .fallReading: return FaultExtent(members: [leader], lasting: none)

@@ -15,9 +15,7 @@ extension SimulatedNetwork {
             let whole =
                 secret != nil
                 ? connection.bytes.sealedFrames() : connection.bytes.frames(on: connection.channel)
-            for bytes in whole {
-                frames.append((from: from, to: to, bytes: bytes))
-            }
+            frames += whole.map { (from: from, to: to, bytes: $0) }
         }
         return frames
     }

@@ -20,8 +20,8 @@ extension SimulationRecorder {
     /// Records that a member's process has ended, which also cuts off its disk jobs in progress.
     func goesDown(_ member: SimulatedMember, _ why: String, at now: MonotonicTime) {
         note(.crash, member.id, why, at: now)
-        cutOff(&openWrites[member.position], at: since(now))
-        cutOff(&openReads[member.position], at: since(now))
+        end(&openWrites[member.position], .cutOff, now)
+        end(&openReads[member.position], .cutOff, now)
     }
 
     private func seeState(of member: SimulatedMember, at time: Interval) {
@@ -84,15 +84,6 @@ extension SimulationRecorder {
         progress.append(sample)
     }
 
-    private func cutOff(_ open: inout Int?, at time: Interval) {
-        guard let number = open else { return }
-        open = nil
-        diskJobs.update(number) {
-            $0.end = time
-            $0.outcome = .cutOff
-        }
-    }
-
     // MARK: Disks
 
     /// Records that the log thread has started a batch of jobs.
@@ -105,48 +96,22 @@ extension SimulationRecorder {
     func wrote(
         _ member: SimulatedMember, _ done: [LogWriter.Done], at now: MonotonicTime
     ) {
-        guard let number = openWrites[member.position] else { return }
-        openWrites[member.position] = nil
         var outcome = Recording.DiskJob.Outcome.done
         for result in done {
             if case .failed(let error) = result { outcome = .failed(error.message) }
         }
-        end(number, outcome, now)
+        end(&openWrites[member.position], outcome, now)
     }
 
     /// Records that the reader thread has started a job.
     func reads(_ job: LogReader.Job, _ member: SimulatedMember, at now: MonotonicTime) {
         openReads[member.position] = diskJobs.next
-        switch job {
-        case .read(let read):
-            let range = "\(read.job.from)..\(read.job.through)"
-            switch read.purpose {
-            case .halt: begin(member, isRead: true, "read \(range) while halted", now)
-            case .apply: begin(member, isRead: true, "read \(range) to apply", now)
-            case .follower(let id): begin(member, isRead: true, "read \(range) for \(id)", now)
-            }
-        case .prepareSegment: begin(member, isRead: true, "prepare a segment", now)
-        case .removeSegments(let first):
-            begin(member, isRead: true, "remove segments before \(first)", now)
-        case .retainSegments: begin(member, isRead: true, "retain compacted segments", now)
-        case .reviewRetention, .removeRetained:
-            begin(member, isRead: true, "trim the retained log", now)
-        case .saveCommand(_, let position):
-            begin(member, isRead: true, "save command \(position)", now)
-        case .lendEntries: begin(member, isRead: true, "read entries for a repair", now)
-        case .scrub: begin(member, isRead: true, "scrub", now)
-        case .comeToRest: begin(member, isRead: true, "wait for earlier jobs", now)
-        case .digest(let index, _):
-            begin(member, isRead: true, "hash the state after entry \(index)", now)
-        case .snapshot(let job): begin(member, isRead: true, job.words, now)
-        }
+        begin(member, isRead: true, job.words, now)
     }
 
     /// Records that the reader thread has finished its job.
     func hasRead(_ member: SimulatedMember, at now: MonotonicTime) {
-        guard let number = openReads[member.position] else { return }
-        openReads[member.position] = nil
-        end(number, .done, now)
+        end(&openReads[member.position], .done, now)
     }
 
     private func begin(
@@ -158,9 +123,10 @@ extension SimulationRecorder {
                 outcome: .waiting))
     }
 
-    private func end(
-        _ number: Int, _ outcome: Recording.DiskJob.Outcome, _ now: MonotonicTime
-    ) {
+    /// Ends a thread's open disk job, if it has one.
+    private func end(_ open: inout Int?, _ outcome: Recording.DiskJob.Outcome, _ now: MonotonicTime)
+    {
+        guard let number = open.take() else { return }
         let time = since(now)
         diskJobs.update(number) {
             $0.end = time

@@ -15,7 +15,7 @@ extension SimulationRecorder {
             acknowledged: group.acknowledged,
             faultCount: group.world.tally.faultCount,
             traceHash: group.scheduler.trace.hash)
-        recording.states = states.all.filter { !isOver($0, begin, end) }.map { span in
+        recording.states = states.all.filter { isOpen($0) || $0.end >= begin }.map { span in
             var span = span
             if isOpen(span) { span.end = end }
             return span
@@ -43,10 +43,6 @@ extension SimulationRecorder {
     private func isOpen(_ span: Recording.StateSpan) -> Bool {
         openStates.contains { $0.flatMap { states[$0] } == span }
     }
-
-    private func isOver(
-        _ span: Recording.StateSpan, _ begin: Interval, _ end: Interval
-    ) -> Bool { !isOpen(span) && span.end < begin }
 
     /// Returns the samples of log positions from `begin` on, preceded by each member's last sample before that time.
     private func progress(from begin: Interval) -> [Recording.Progress] {

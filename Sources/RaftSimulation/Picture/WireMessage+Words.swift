@@ -93,6 +93,30 @@ extension WireMessage {
     }
 }
 
+extension LogReader.Job {
+    /// A short description of this job of the reader thread.
+    var words: String {
+        switch self {
+        case .read(let read):
+            switch read.purpose {
+            case .halt: "read \(read.job.from)..\(read.job.through) while halted"
+            case .apply: "read \(read.job.from)..\(read.job.through) to apply"
+            case .follower(let id): "read \(read.job.from)..\(read.job.through) for \(id)"
+            }
+        case .prepareSegment: "prepare a segment"
+        case .removeSegments(let first): "remove segments before \(first)"
+        case .retainSegments: "retain compacted segments"
+        case .reviewRetention, .removeRetained: "trim the retained log"
+        case .saveCommand(_, let position): "save command \(position)"
+        case .lendEntries: "read entries for a repair"
+        case .scrub: "scrub"
+        case .comeToRest: "wait for earlier jobs"
+        case .digest(let index, _): "hash the state after entry \(index)"
+        case .snapshot(let job): job.words
+        }
+    }
+}
+
 extension LogReader.SnapshotJob {
     /// A short description of this job of the reader thread.
     var words: String {

@@ -91,12 +91,7 @@ struct PageData {
     }
 
     private static func place<Case: CaseIterable & Equatable>(_ value: Case) -> Int64 {
-        var place: Int64 = 0
-        for other in Case.allCases {
-            if other == value { break }
-            place += 1
-        }
-        return place
+        Int64(Case.allCases.prefix { $0 != value }.count)
     }
 
     // MARK: Lists
