@@ -40,8 +40,7 @@ final class ClientDriver: GroupPart {
         guard !world.isSettling, all[client].open == 0 else { return }
         let member = members[all[client].member]
         guard member.isServing else {
-            all[client].member = Int(
-                all[client].random.next(below: UInt64(members.count)))
+            all[client].member = all[client].random.below(members.count)
             return planClient(client)
         }
         let most = machines.hasMinds ? 1 : max(1, profile.clients.pipeline)

@@ -219,12 +219,8 @@ struct CallChecker {
 
     private func digest(of record: CommandRecord) -> UInt32 {
         var reader = record.payload
-        do throws(DecodingFailure) {
-            let bytes = try reader.read(count: reader.remaining)
-            return CRC32C.checksum(bytes, in: 0..<bytes.count)
-        } catch {
-            return 0
-        }
+        guard let bytes = try? reader.read(count: reader.remaining) else { return 0 }
+        return CRC32C.checksum(bytes, in: 0..<bytes.count)
     }
 
     /// Records the outcome of a call, and checks it against the log.
@@ -266,10 +262,8 @@ struct CallChecker {
 
     /// The pending calls on a member.
     mutating func open(of member: Int) -> [Int] {
-        var open: [Int] = []
-        for call in calls.indices.dropFirst(firstOpen[member])
-        where calls[call].member == member && calls[call].outcome == .waiting {
-            open.append(call)
+        let open: [Int] = calls.indices.dropFirst(firstOpen[member]).filter {
+            calls[$0].member == member && calls[$0].outcome == .waiting
         }
         firstOpen[member] = open.first ?? calls.count
         return open

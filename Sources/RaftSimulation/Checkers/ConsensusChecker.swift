@@ -158,14 +158,10 @@ final class ConsensusChecker: GroupPart {
 
     /// The earliest cluster time on any member that considers itself leader; nil if there is none.
     var timeFloor: TimeFloor? {
-        var earliest: ClusterTime?
-        for member in members where member.standing?.role == .leader {
-            guard let clock = member.replica?.currentClusterTime(at: member.moment(now)) else {
-                continue
-            }
-            earliest = min(earliest ?? clock, clock)
+        let clocks: [ClusterTime] = members.filter { $0.standing?.role == .leader }.compactMap {
+            $0.replica?.currentClusterTime(at: $0.moment(now))
         }
-        return earliest.map { TimeFloor(term: times.newestTerm, clock: $0) }
+        return clocks.min().map { TimeFloor(term: times.newestTerm, clock: $0) }
     }
 
     /// Checks that a linearizable read sees nothing that had expired when the call was made.

@@ -49,11 +49,7 @@ struct SessionChecker {
     mutating func promote(_ entry: LogEntry) { model.promote(by: entry) }
 
     /// Returns and clears the coverage points that were reached since the last call.
-    mutating func takeReached() -> [SimulationMark] {
-        guard !model.reached.isEmpty else { return [] }
-        defer { model.reached.removeAll(keepingCapacity: true) }
-        return model.reached
-    }
+    mutating func takeReached() -> [SimulationMark] { exchange(&model.reached, with: []) }
 
     /// Checks the outcome of a committed session operation against the model.
     mutating func committed(_ operation: SessionOperation, _ outcome: RecordOutcome) {

@@ -53,11 +53,7 @@ struct TokenChecker {
     }
 
     /// Returns and clears the coverage points that were reached since the last call.
-    mutating func takeReached() -> [SimulationMark] {
-        guard !reached.isEmpty else { return [] }
-        defer { reached.removeAll(keepingCapacity: true) }
-        return reached
-    }
+    mutating func takeReached() -> [SimulationMark] { exchange(&reached, with: []) }
 
     /// Whether an idempotency token was used before, even if it has been forgotten since.
     func isKnown(_ token: CommandToken) -> Bool { everUsed.contains(token.bytes) }

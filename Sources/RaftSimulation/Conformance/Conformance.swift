@@ -154,9 +154,8 @@ private struct MachineExamination<Machine: StateMachine & ~Copyable> {
         let reference = machines.reference
         guard var parts else {
             if reference.applier.clearLeftovers() { return }
-            var writer = ByteWriter()
-            Machine.write(reference.applier.machine.capture(), to: &writer)
-            if reference.applier.machine.beginCapture() { parts = (writer.bytes, ByteWriter()) }
+            let whole = Applier<Machine>.bytes(of: reference.applier.machine.capture())
+            if reference.applier.machine.beginCapture() { parts = (whole, ByteWriter()) }
             return
         }
         let progress = reference.applier.machine.writeCapture(16, to: &parts.written)

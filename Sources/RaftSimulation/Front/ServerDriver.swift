@@ -76,9 +76,7 @@ final class ServerDriver: GroupPart {
         else { return }
         let status = member.process.status(
             appliedIndex: state.index, stateHash: state.hash, at: moment)
-        let bodies = calls.statuses
-        calls.statuses = []
-        for body in bodies { body(status) }
+        for body in exchange(&calls.statuses, with: []) { body(status) }
     }
 
     /// Continues a server's reads that need several event-loop iterations. Once they are done, it releases the reads

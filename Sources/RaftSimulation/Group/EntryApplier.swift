@@ -63,8 +63,7 @@ final class EntryApplier: GroupPart {
         guard let stream = member.stream, member.isParticipating else { return }
         guard !member.isBeingRead else { return }
         scheduler.events += 1
-        var entries: [LogEntry] = []
-        swap(&entries, &member.applying)
+        let entries: [LogEntry] = exchange(&member.applying, with: [])
         var stateHash: UInt64 = 0
         for (place, entry) in entries.enumerated() {
             if group.values.waitsForValues(member)

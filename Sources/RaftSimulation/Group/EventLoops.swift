@@ -7,8 +7,7 @@ final class EventLoops: GroupPart {
     func turn(_ member: SimulatedMember) {
         let moment = member.moment(now)
         let life = member.life
-        var inputs: [SimulatedMember.Input] = []
-        swap(&inputs, &member.inputs)
+        let inputs: [SimulatedMember.Input] = exchange(&member.inputs, with: [])
         member.tunnel?.beginIteration()
         // A member that is not ready yet may exit if its peers' addresses reach only another cluster. Record now
         // whether such an exit is justified, because the network can no longer tell once the member has begun to close.

@@ -76,13 +76,7 @@ final class SimulatedConnection {
         return peer
     }
 
-    var isClosedByDialer: Bool {
-        if case .closed = dialer { return true }
-        return false
-    }
+    var isClosedByDialer: Bool { dialer == .closed }
 
-    var isClosedByAcceptor: Bool {
-        if case .closed = acceptor { return true }
-        return false
-    }
+    var isClosedByAcceptor: Bool { acceptor == .closed }
 }

@@ -133,9 +133,7 @@ extension SimulatedNetwork {
     }
 
     private func resume(_ endpoint: SimulatedEndpoint) {
-        var waiting: [(connection: SimulatedConnection, end: ConnectionEnd)] = []
-        swap(&waiting, &endpoint.waiting)
-        for (connection, end) in waiting { notice(connection, end) }
+        for (connection, end) in exchange(&endpoint.waiting, with: []) { notice(connection, end) }
         timePassed(endpoint)
     }
 

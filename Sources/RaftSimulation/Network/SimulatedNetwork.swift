@@ -81,12 +81,10 @@ final class SimulatedNetwork {
             profile.hasSecret && profile.isOrdered
             ? try? ClusterSecret([UInt8](repeating: 7, count: ClusterSecret.minimumLength)) : nil
         self.random = random
-        var links: [SimulatedLink] = []
-        for number in 0..<members.count * members.count {
+        links = (0..<members.count * members.count).map { number in
             var stream = random.split("link", UInt64(number))
-            links.append(SimulatedLink(delay: profile.drawDelay(&stream)))
+            return SimulatedLink(delay: profile.drawDelay(&stream))
         }
-        self.links = links
         isUp = Array(repeating: false, count: members.count)
         endpoints = Array(repeating: nil, count: 2 * members.count)
         isSilent = Array(repeating: false, count: 2 * members.count)
@@ -176,9 +174,7 @@ final class SimulatedNetwork {
     }
 
     private func release(_ index: Int, at time: MonotonicTime) {
-        var held: [NetworkEvent] = []
-        swap(&held, &links[index].held)
-        for event in held {
+        for event in exchange(&links[index].held, with: []) {
             passed(event, at: time)
             plan(event, at: time)
         }

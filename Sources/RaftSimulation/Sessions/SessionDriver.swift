@@ -44,8 +44,7 @@ final class SessionDriver: GroupPart {
     func continueSession(_ client: Int) {
         guard !world.isSettling else { return }
         scheduler.events += 1
-        let place = sessionClients[client].random.next(below: UInt64(members.count))
-        let member = members[Int(place)]
+        let member = members[sessionClients[client].random.below(members.count)]
         guard member.isServing else { return planSession(client) }
         switch sessionClients[client].next() {
         case .operate(let operation):

@@ -58,9 +58,8 @@ extension Machines where Machine: ~Copyable {
             var machine: Machine = try Machine(restoring: &reader, environment)
             try reader.finish()
             guard machine.stateHash == state.machineHash else { return "it has another state hash" }
-            var writer: ByteWriter = ByteWriter()
-            Machine.write(machine.capture(), to: &writer)
-            return writer.bytes == bytes ? nil : "a machine without a budget writes other bytes"
+            let written: [UInt8] = Applier<Machine>.bytes(of: machine.capture())
+            return written == bytes ? nil : "a machine without a budget writes other bytes"
         } catch {
             return "it cannot be restored: \(error)"
         }
