@@ -78,7 +78,8 @@ final class ClientDriver: GroupPart {
         var turn = UserTurn(now: now, members: members.count, tickets: tickets)
         machines.take(event, by: user, &turn)
         scheduler.events += turn.tickets.made - tickets.made
-        all[user].take(turn)
+        all[user].tickets = turn.tickets
+        all[user].open += turn.opened
         acknowledgedByUsers += turn.acknowledged
         for action in turn.actions {
             switch action {
@@ -140,10 +141,4 @@ struct SimulatedClient {
     var connection: Int?
     /// The number of the timer that the client set last. Earlier timers are ignored.
     var alarm = 0
-
-    /// Updates the client's call numbering and its count of pending calls, after it has handled an event.
-    mutating func take(_ turn: borrowing UserTurn) {
-        tickets = turn.tickets
-        open += turn.opened
-    }
 }

@@ -12,16 +12,6 @@ struct ProfileField: Sendable {
     /// Decodes a JSON value and assigns it to this setting of a profile.
     let set: @Sendable (_ json: JSON, _ profile: inout SimulationProfile) throws(JSONError) -> Void
 
-    init<Value: JSONConvertible>(
-        _ name: String, _ path: any WritableKeyPath<SimulationProfile, Value> & Sendable
-    ) {
-        self.name = name
-        json = { $0[keyPath: path].json }
-        set = { (json, profile) throws(JSONError) in
-            profile[keyPath: path] = try Value(json: json)
-        }
-    }
-
     /// Copies this field's value from another profile.
     func copy(from other: SimulationProfile, to profile: inout SimulationProfile) {
         do throws(JSONError) {
@@ -33,6 +23,16 @@ struct ProfileField: Sendable {
 }
 
 extension ProfileField {
+    init<Value: JSONConvertible>(
+        _ name: String, _ path: any WritableKeyPath<SimulationProfile, Value> & Sendable
+    ) {
+        self.name = name
+        json = { $0[keyPath: path].json }
+        set = { (json, profile) throws(JSONError) in
+            profile[keyPath: path] = try Value(json: json)
+        }
+    }
+
     /// The setting `options.clockJumpLimit`. A value that was set explicitly is stored even if it equals the default.
     static var clockJumpLimit: ProfileField {
         ProfileField(name: "options.clockJumpLimit") { profile in
@@ -44,15 +44,6 @@ extension ProfileField {
                 isExplicit ? try Interval(json: json) : ReplicaOptions().clockJumpLimit
             profile.options.isClockJumpLimitExplicit = isExplicit
         }
-    }
-
-    private init(
-        name: String, json: @escaping @Sendable (SimulationProfile) -> JSON,
-        set: @escaping @Sendable (JSON, inout SimulationProfile) throws(JSONError) -> Void
-    ) {
-        self.name = name
-        self.json = json
-        self.set = set
     }
 }
 

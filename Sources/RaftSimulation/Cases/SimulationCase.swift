@@ -106,17 +106,13 @@ extension SimulationCase {
 }
 
 /// A range of consecutive calls of one client that a stored case skips.
-struct OmittedCalls: JSONConvertible {
+struct OmittedCalls {
     let client: Int
     let first: Int
     var last: Int
+}
 
-    init(client: Int, first: Int, last: Int) {
-        self.client = client
-        self.first = first
-        self.last = last
-    }
-
+extension OmittedCalls: JSONConvertible {
     init(json: JSON) throws(JSONError) {
         var object = try JSONObject(json)
         client = try object.read("client")

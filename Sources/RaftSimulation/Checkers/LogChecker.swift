@@ -16,21 +16,6 @@ struct LogChecker {
         var logBytes: Int = 0
 
         static let start = Mark(chain: 0, term: .zero, time: .zero)
-
-        init(chain: UInt64, term: Term, time: ClusterTime) {
-            self.chain = chain
-            self.term = term
-            self.time = time
-        }
-
-        init(after previous: Mark, _ entry: LogEntry) {
-            var hash =
-                previous.chain ^ (UInt64(entry.checksum) << 32 | entry.term.rawValue & 0xFFFF_FFFF)
-            hash = (hash ^ (hash >> 30)) &* 0xBF58_476D_1CE4_E5B9
-            hash = (hash ^ (hash >> 27)) &* 0x94D0_49BB_1331_11EB
-            self.init(chain: hash ^ (hash >> 31), term: entry.term, time: entry.time)
-            logBytes = previous.logBytes + entry.bytes.count
-        }
     }
 
     /// What one write to a member's log changes: term and vote, truncation, new entries and commit index.
@@ -179,5 +164,16 @@ struct LogChecker {
 
     mutating func fail(_ property: String, found: String, expected: String) {
         docket.note(property, found: found, expected: expected)
+    }
+}
+
+extension LogChecker.Mark {
+    init(after previous: Self, _ entry: LogEntry) {
+        var hash =
+            previous.chain ^ (UInt64(entry.checksum) << 32 | entry.term.rawValue & 0xFFFF_FFFF)
+        hash = (hash ^ (hash >> 30)) &* 0xBF58_476D_1CE4_E5B9
+        hash = (hash ^ (hash >> 27)) &* 0x94D0_49BB_1331_11EB
+        self.init(chain: hash ^ (hash >> 31), term: entry.term, time: entry.time)
+        logBytes = previous.logBytes + entry.bytes.count
     }
 }

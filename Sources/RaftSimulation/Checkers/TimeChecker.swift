@@ -94,10 +94,6 @@ struct TimeChecker {
     /// The newest term that had a leader.
     var newestTerm: Term { newest?.term ?? .zero }
 
-    private mutating func fail(_ property: String, found: String, expected: String) {
-        docket.note(property, found: found, expected: expected)
-    }
-
     /// Sets the range of the oscillators' drifts from now on, in parts per million.
     mutating func crystals(drift: ClosedRange<Int>, at now: MonotonicTime) {
         bounds?.slowest.advance(to: now, drift: drifts.lowerBound, steering: -Self.steering)
@@ -141,7 +137,7 @@ struct TimeChecker {
         if let newest, !isSet {
             let expected = slowest(newest.slowest, at: now) - allowed
             if shown < expected {
-                fail(
+                docket.note(
                     "cluster time goes on when leadership changes",
                     found: "\(member), leader of term \(term), starts at cluster time \(clock)",
                     expected: "at least \(expected / 1_000_000) after term \(newest.term)")
@@ -174,7 +170,7 @@ struct TimeChecker {
         guard let bounds, let newest else { return }
         let latest = fastest(bounds.fastest, at: now) + Self.grain
         if shown > latest {
-            fail(
+            docket.note(
                 "cluster time runs no faster than the fastest crystal, and 500 ppm",
                 found: "cluster time \(clock) on leader \(member) of term \(term)",
                 expected: "at most \(latest / 1_000_000)")
@@ -184,13 +180,13 @@ struct TimeChecker {
         onReading?(clock.milliseconds - Int64(now.nanoseconds / 1_000_000), now <= startEnd)
         let earliest = slowest(newest.slowest, at: now) - Self.grain
         if shown < earliest {
-            fail(
+            docket.note(
                 "cluster time runs no slower than the slowest crystal, less 500 ppm",
                 found: "cluster time \(clock) on leader \(member) of term \(term)",
                 expected: "at least \(earliest / 1_000_000)")
         }
         if clock < newest.shown {
-            fail(
+            docket.note(
                 "a leader's clock never goes back",
                 found: "cluster time \(clock) on leader \(member) of term \(term)",
                 expected: "at least \(newest.shown)")

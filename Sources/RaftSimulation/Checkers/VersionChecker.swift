@@ -17,7 +17,7 @@ struct VersionChecker {
     /// - Parameter unable: The members that have never run a program that supports this version.
     mutating func founded(in version: MachineVersion, member: MemberID, unable: [MemberID]) {
         if !unable.isEmpty {
-            fail(
+            docket.note(
                 "a cluster is founded in a version that all members can run",
                 found: "version \(version), which members \(unable) do not support",
                 expected: "a version that all members support")
@@ -27,7 +27,7 @@ struct VersionChecker {
             return
         }
         guard first.version != version else { return }
-        fail(
+        docket.note(
             "all members begin in the same version", found: "\(version) on \(member)",
             expected: "\(first.version)")
     }
@@ -38,7 +38,7 @@ struct VersionChecker {
             let version = try? entry.versions().machine
         else { return }
         if version <= last.version {
-            fail(
+            docket.note(
                 "along the log the machine version rises",
                 found: "entry \(entry.index) sets version \(version)",
                 expected: "more than \(last.version)")
@@ -48,24 +48,24 @@ struct VersionChecker {
 
     /// Checks the machine version that is in force on a member after it has applied an entry.
     /// - Parameter said: The version that the member reports, if it reports one.
-    mutating func applied(
+    func applied(
         _ entry: LogEntry, on member: MemberID, running programs: ClosedRange<MachineVersion>,
         in version: MachineVersion, says said: MachineVersion?
     ) {
         if let said, said != version {
-            fail(
+            docket.note(
                 "a member says that it goes by the version it goes by",
                 found: "\(member): \(said)", expected: "\(version)")
         }
         guard let step = steps.last(where: { $0.index <= entry.index }) else { return }
         if version != step.version {
-            fail(
+            docket.note(
                 "every member goes by the version that the log says",
                 found: "member \(member) uses version \(version) after entry \(entry.index)",
                 expected: "version \(step.version), since entry \(step.index)")
         }
         guard !programs.contains(step.version) else { return }
-        fail(
+        docket.note(
             "a member applies nothing under a version that its program cannot run",
             found: "\(member), which runs \(programs.words), applies entry \(entry.index)",
             expected:
@@ -74,16 +74,12 @@ struct VersionChecker {
 
     /// Checks that all members support the machine version that a leader raises the cluster to.
     /// - Parameter unable: The members that have run no program with this version for the last election timeout.
-    mutating func raised(to version: MachineVersion, by leader: MemberID, unable: [MemberID]) {
+    func raised(to version: MachineVersion, by leader: MemberID, unable: [MemberID]) {
         guard !unable.isEmpty else { return }
-        fail(
+        docket.note(
             "the machine version rises when all members can run the next one",
             found:
                 "\(leader) raises the version to \(version), which members \(unable) do not support",
             expected: "a version that every member recently supported")
-    }
-
-    private mutating func fail(_ property: String, found: String, expected: String) {
-        docket.note(property, found: found, expected: expected)
     }
 }

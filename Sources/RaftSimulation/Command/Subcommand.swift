@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
-
 /// The subcommands of the command line.
 enum Subcommand: String, CaseIterable {
     case run

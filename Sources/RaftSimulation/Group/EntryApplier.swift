@@ -94,8 +94,9 @@ final class EntryApplier: GroupPart {
                     let (state, copy) = machines.standby(member.position)
                     member.replica?.applied(action, state, copy, at: moment)
                 }
-                group.upgrades.checkVersion(
-                    of: member, after: entry, in: result.version, says: said)
+                group.upgrades.versionChecker.applied(
+                    entry, on: member.id, running: group.versions(of: member), in: result.version,
+                    says: said)
                 group.requests.acknowledge(result.own, entry, member)
                 group.servers.reportStatus(of: member, moment)
             } catch {

@@ -34,10 +34,9 @@ extension SimulatedCluster where Machine: ~Copyable {
         adjust(&profile.options)
         (profile.members, profile.spares) = (hosts.count, 0)
         let peers: [Peer] = zip(profile.ids, hosts).map { Peer(id: $0, address: "\($1)") }
-        profile.options = try RaftHost.adapt(
-            NodeConfiguration(member: peers[0].id, initialMembers: peers).with(profile.options),
-            to: id
-        ).options
+        var node: NodeConfiguration = NodeConfiguration(member: peers[0].id, initialMembers: peers)
+        node.options = profile.options
+        profile.options = try RaftHost.adapt(node, to: id).options
         let random: SplitMix64 = SplitMix64(seed: seed).split("group", id.rawValue)
         let docket: Docket = Docket(of: id, reportingTo: world.scheduler.docket)
         let machines: Machines<Machine> = Machines(
@@ -51,13 +50,5 @@ extension SimulatedCluster where Machine: ~Copyable {
         world.add(group)
         if world.primary.clients.haveStarted { group.clients.startClients() }
         return SimulatedCluster(group, machines, seed: seed)
-    }
-}
-
-extension NodeConfiguration {
-    fileprivate func with(_ options: ReplicaOptions) -> NodeConfiguration {
-        var configuration: NodeConfiguration = self
-        configuration.options = options
-        return configuration
     }
 }

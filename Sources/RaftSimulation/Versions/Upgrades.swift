@@ -106,18 +106,6 @@ final class Upgrades: GroupPart {
         if isFirst { machines.beginReference(at: origin) }
     }
 
-    /// Checks the machine version of a member that has applied an entry.
-    /// - Parameters:
-    ///   - version: The version that is now in force on the member.
-    ///   - said: The version that the member reports, if it reports one.
-    func checkVersion(
-        of member: SimulatedMember, after entry: LogEntry, in version: MachineVersion,
-        says said: MachineVersion?
-    ) {
-        versionChecker.applied(
-            entry, on: member.id, running: group.versions(of: member), in: version, says: said)
-    }
-
     /// Checks a log entry that raises the machine version: every member must have run a program that supports the new
     /// version at some time during the last election timeout.
     ///
