@@ -236,8 +236,7 @@ extension Arguments {
         }
         var target = Load.Target(
             places: try places(endpoints), tls: try tlsContext(), user: user, password: password)
-        guard let client = try? KVClient(endpoints: endpoints, options: clientOptions(.none))
-        else { return target }
+        guard let client = try? makeClient() else { return target }
         target.isSharded = await client.isSharded()
         // The proxy port refuses this, so a load can measure that port.
         if target.isSharded,
@@ -253,8 +252,7 @@ extension Arguments {
     func remove(_ keys: [String]) async {
         // In a task of its own, as this one may have been cancelled.
         await Task {
-            guard let client = try? KVClient(endpoints: endpoints, options: clientOptions(.none))
-            else { return }
+            guard let client = try? makeClient() else { return }
             await client.removeKeys(keys.map(\.word), with: "DEL")
             await client.close()
         }.value
@@ -262,8 +260,7 @@ extension Arguments {
 
     /// Chooses between the two readings of a password file: as it is, and else cleaned.
     func withAcceptedPassword() async -> Arguments {
-        guard let cleanedPassword, action.connects,
-            let client = try? KVClient(endpoints: endpoints, options: clientOptions(.none))
+        guard let cleanedPassword, action.connects, let client = try? makeClient()
         else { return self }
         var arguments = self
         do throws(ClientError) { _ = try await client.call("PING") } catch {
@@ -292,9 +289,18 @@ extension Arguments {
     /// The endpoints, for blocking connections.
     func servers() throws(Complaint) -> [ServerLink.Server] {
         let tls: TLSContext? = try tlsContext()
-        return endpoints.map {
-            ServerLink.Server(place: $0, tls: tls, user: user, password: password)
-        }
+        return endpoints.map { server(at: $0, tls: tls) }
+    }
+
+    /// An address with this user's login, for a blocking connection.
+    func server(at address: String, tls: TLSContext?) -> ServerLink.Server {
+        ServerLink.Server(place: address, tls: tls, user: user, password: password)
+    }
+
+    /// Creates a client for database 0, without write protection.
+    /// - Parameter addresses: nil for the endpoints.
+    func makeClient(at addresses: [String]? = nil) throws(ClientError) -> KVClient {
+        try KVClient(endpoints: addresses ?? endpoints, options: clientOptions(.none))
     }
 
     /// The options for one connection that the program has to itself.

@@ -134,9 +134,7 @@ struct BenchCommand: Equatable {
 
     /// Removes what the tests have written, whichever of them were run.
     private func removeKeys(_ prefix: String, _ arguments: Arguments) async {
-        guard tests.contains(where: { $0 != .ping }),
-            let client = try? KVClient(
-                endpoints: arguments.endpoints, options: arguments.clientOptions(.none))
+        guard tests.contains(where: { $0 != .ping }), let client = try? arguments.makeClient()
         else { return }
         let keywords = Set((tests + [.set]).map(\.keyword)).sorted()
         let count = min(keys, requests)

@@ -52,8 +52,7 @@ struct CanStopCommand: Equatable {
         var client: KVClient?
         let reply: Result<Value, ClientError>
         do throws(ClientError) {
-            let opened: KVClient = try KVClient(
-                endpoints: arguments.endpoints, options: arguments.clientOptions(.none))
+            let opened: KVClient = try arguments.makeClient()
             client = opened
             reply = .success(try await opened.call(request.map(\.word)))
         } catch {

@@ -79,9 +79,7 @@ enum ClockCommand: Equatable {
         var (readings, failure): ([Reading], Complaint?) = ([], nil)
         for endpoint in endpoints {
             do throws(ClientError) {
-                var options: KVClient.Options = arguments.clientOptions(.none)
-                (options.findsMembers, options.retries.rounds) = (false, 1)
-                let client: KVClient = try KVClient(endpoints: [endpoint], options: options)
+                let client: KVClient = try arguments.makeClient(at: [endpoint])
                 for group in [0] + (try await DiskCheck.dataGroups(of: client)) {
                     if group != 0 { _ = try await client.call("KV.GROUP", "SELECT", "\(group)") }
                     if corrects { _ = try await client.call("KV.CLOCK", "CORRECT") }

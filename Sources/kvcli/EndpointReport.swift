@@ -98,18 +98,10 @@ struct EndpointReport {
         asking endpoint: String, for command: EndpointCommand, _ arguments: Arguments
     ) async {
         self.init(endpoint: endpoint)
-        var options = KVClient.Options()
-        options.connections = 1
-        options.isExclusive = true
-        options.findsMembers = false
-        options.writeProtection = .none
-        options.timeout = arguments.timeout
-        options.user = arguments.user
-        options.password = arguments.password
-        options.tls = arguments.tls
+        var options = arguments.clientOptions(.none)
+        options.consistency = .linearizable
         options.connectTimeout = arguments.timeout
         options.patience = arguments.timeout
-        options.retries.rounds = 1
         do throws(ClientError) {
             let client = try KVClient(endpoints: [endpoint], options: options)
             let start = SystemClock.monotonicNanoseconds()

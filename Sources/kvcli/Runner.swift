@@ -67,13 +67,7 @@ struct Runner {
 
     /// Has another member lead, and prints which one does then.
     func moveLeader(to successor: String?) async throws(Complaint) -> ExitCode {
-        let command = ["KV.MOVELEADER"] + (successor.map { [$0] } ?? [])
-        let reply: Value
-        do throws(ClientError) {
-            reply = try await client.call(command.map { Array($0.utf8) })
-        } catch {
-            throw Complaint(error, endpointCount: arguments.endpoints.count)
-        }
+        let reply: Value = try await call(["KV.MOVELEADER"] + (successor.map { [$0] } ?? []))
         guard case .integer(let leader) = reply else {
             throw Complaint("unexpected reply to KV.MOVELEADER. Is the server kvd?", .failure)
         }
@@ -88,12 +82,7 @@ struct Runner {
 
     /// Asks for the members, or has them changed, and prints what has come of it.
     func run(_ command: MemberCommand) async throws(Complaint) -> ExitCode {
-        let reply: Value
-        do throws(ClientError) {
-            reply = try await client.call(command.request.map { Array($0.utf8) })
-        } catch {
-            throw Complaint(error, endpointCount: arguments.endpoints.count)
-        }
+        let reply: Value = try await call(command.request)
         guard let text = command.render(reply, arguments.format) else {
             throw Complaint("unexpected reply to KV.MEMBER. Is the server kvd?", .failure)
         }
@@ -104,7 +93,7 @@ struct Runner {
     /// All endpoints there are: if only one was given, it knows the others.
     func everybody() async -> [String] {
         guard arguments.endpoints.count == 1,
-            let members = try? await client.call(["KV.MEMBER", "LIST"].map { Array($0.utf8) })
+            let members = try? await client.call("KV.MEMBER", "LIST")
         else { return arguments.endpoints }
         let others = members.clientAddresses
         return others.isEmpty ? arguments.endpoints : others
@@ -133,6 +122,12 @@ struct Runner {
         case ("SETNX", .integer(0)), ("MSETNX", .integer(0)), ("JSON.SET", .null):
             return .conditionFailed
         default: return .success
+        }
+    }
+
+    private func call(_ command: [String]) async throws(Complaint) -> Value {
+        do throws(ClientError) { return try await client.call(command.map(\.word)) } catch {
+            throw Complaint(error, endpointCount: arguments.endpoints.count)
         }
     }
 

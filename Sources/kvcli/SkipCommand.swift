@@ -67,7 +67,7 @@ struct SkipCommand: Equatable {
         }
         do throws(ClientError) {
             let words: [String] = ["KV.GROUP", "SKIP", "\(halt.group)", halt.position]
-            _ = try await Self.call(words, at: [halt.endpoint], arguments)
+            _ = try await arguments.makeClient(at: [halt.endpoint]).call(words.map(\.word))
         } catch {
             throw Complaint(error, endpointCount: 1)
         }
@@ -95,20 +95,14 @@ struct SkipCommand: Equatable {
         {
             throw Complaint(error, endpointCount: reports.count)
         }
-        let members: Value? = try? await call(
-            ["KV.MEMBER", "LIST"], at: reports.filter { $0.failure == nil }.map(\.endpoint),
-            arguments)
-        let others: [String] = (members?.elements ?? []).compactMap { $0.fields["client"] }
-            .filter { !$0.isEmpty && !arguments.endpoints.contains($0) }
+        let answering: [String] = reports.filter { $0.failure == nil }.map(\.endpoint)
+        let members: Value? = try? await arguments.makeClient(at: answering).call(
+            "KV.MEMBER", "LIST")
+        let others: [String] = (members?.clientAddresses ?? []).filter {
+            !arguments.endpoints.contains($0)
+        }
         reports += await EndpointReport.askAll(others, for: .health, arguments)
         return reports.flatMap(HaltedReplica.all)
-    }
-
-    private static func call(
-        _ words: [String], at endpoints: [String], _ arguments: Arguments
-    ) async throws(ClientError) -> Value {
-        try await KVClient(endpoints: endpoints, options: arguments.clientOptions(.none))
-            .call(words.map(\.word))
     }
 
     private static func warning(_ halt: HaltedReplica) -> String {

@@ -22,10 +22,7 @@ final class BackupDirectory {
         tls = try arguments.tlsContext()
         let endpoints: [String] = [first] + arguments.endpoints.filter { $0 != first }
         link = ClusterLink(endpoints) { [tls] address in
-            try ServerLink(
-                ServerLink.Server(
-                    place: address, tls: tls, user: arguments.user, password: arguments.password),
-                timeout: arguments.timeout)
+            try ServerLink(arguments.server(at: address, tls: tls), timeout: arguments.timeout)
         }
     }
 
@@ -35,8 +32,7 @@ final class BackupDirectory {
     /// A node that hangs is passed over quickly. One that works is silent while it writes a snapshot.
     func connectForSnapshots(to address: String) throws -> ServerLink {
         renewPause()
-        let server: ServerLink.Server = ServerLink.Server(
-            place: address, tls: tls, user: arguments.user, password: arguments.password)
+        let server: ServerLink.Server = arguments.server(at: address, tls: tls)
         let node: ServerLink = try ServerLink(
             server, timeout: arguments.timeout, silence: .seconds(600))
         node.whileWaiting = renewPause

@@ -26,8 +26,7 @@ struct CheckKeys: Sendable {
     }
 
     init(prefix: String, asking members: [String], _ arguments: Arguments) async {
-        let client: KVClient? = try? KVClient(
-            endpoints: members, options: arguments.clientOptions(.none))
+        let client: KVClient? = try? arguments.makeClient(at: members)
         let reply: Value? = try? await client?.call("KV.GROUP", "LIST")
         await client?.close()
         self.init(prefix: prefix, reply.flatMap(GroupList.init))

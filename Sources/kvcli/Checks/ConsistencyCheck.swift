@@ -115,8 +115,7 @@ struct ConsistencyCheck: Equatable {
         _ member: String, _ number: Int, _ keys: [String], _ record: Locked<Record>,
         _ start: UInt64, _ arguments: Arguments
     ) async {
-        let options = arguments.clientOptions(.none)
-        guard let client = try? KVClient(endpoints: [member], options: options) else { return }
+        guard let client = try? arguments.makeClient(at: [member]) else { return }
         var random = SplitMix64(seed: SystemRandom.uint64())
         var writes = 0
         // The clock is read where the order is made, so that the two agree.

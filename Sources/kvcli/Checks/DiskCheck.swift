@@ -59,8 +59,7 @@ enum DiskCheck {
     private static func scrub(
         _ endpoint: String, _ arguments: Arguments, report: (Result) -> Void
     ) async throws(ClientError) {
-        let client: KVClient = try KVClient(
-            endpoints: [endpoint], options: arguments.clientOptions(.none))
+        let client: KVClient = try arguments.makeClient(at: [endpoint])
         let groups: [Int] = [0] + (try await dataGroups(of: client))
         var total: Result = Result(endpoint: endpoint)
         for (position, group) in groups.enumerated() {

@@ -85,9 +85,8 @@ struct GroupRepairCommand {
     private func connect(to endpoints: [String]) throws -> ServerLink {
         var reason: String = ""
         for endpoint in endpoints {
-            let server: ServerLink.Server = ServerLink.Server(
-                place: endpoint, tls: try arguments.tlsContext(), user: arguments.user,
-                password: arguments.password)
+            let server: ServerLink.Server = arguments.server(
+                at: endpoint, tls: try arguments.tlsContext())
             do {
                 _ = try ServerLink(server, timeout: arguments.timeout).call(["PING".word]).checked()
                 return try ServerLink(server, timeout: max(arguments.timeout, .seconds(600)))

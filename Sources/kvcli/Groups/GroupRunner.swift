@@ -21,10 +21,7 @@ struct GroupRunner: Sendable {
 
     init(_ arguments: Arguments) throws(Complaint) {
         self.arguments = arguments
-        do throws(ClientError) {
-            client = try KVClient(
-                endpoints: arguments.endpoints, options: arguments.clientOptions(.none))
-        } catch {
+        do throws(ClientError) { client = try arguments.makeClient() } catch {
             throw Complaint(error, endpointCount: arguments.endpoints.count)
         }
     }
