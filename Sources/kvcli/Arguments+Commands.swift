@@ -10,7 +10,7 @@ extension Arguments {
         from words: ArraySlice<[UInt8]>, isAtPrompt: Bool
     ) throws(Complaint) {
         var rest = words.dropFirst()
-        switch words.first.map({ String(decoding: $0, as: UTF8.self) }) {
+        switch words.first.map(\.text) {
         case "help", "HELP", "?":
             let names = try takeWords(from: &rest)
             if action == .prompt { action = names.isEmpty ? .help : .explain(names) }
@@ -129,7 +129,7 @@ extension Arguments {
         try takeOptions(from: &rest)
         if action != .prompt { return }
         let names = EndpointCommand.allCases.map(\.rawValue).joined(separator: ", ")
-        guard let word = rest.popFirst().map({ String(decoding: $0, as: UTF8.self) }) else {
+        guard let word = rest.popFirst().map(\.text) else {
             throw Self.usage("endpoint needs one of: \(names)")
         }
         guard let command = EndpointCommand(rawValue: word) else {
@@ -137,8 +137,7 @@ extension Arguments {
         }
         try takeOptions(from: &rest)
         if let extra = rest.first {
-            let text = String(decoding: extra, as: UTF8.self)
-            throw Self.usage("endpoint \(word) takes no argument \"\(text)\"")
+            throw Self.usage("endpoint \(word) takes no argument \"\(extra.text)\"")
         }
         if takesValueFromInput { throw Self.usage("-x does not apply to endpoint \(word)") }
         if action == .prompt { action = .endpoint(command) }
@@ -151,7 +150,7 @@ extension Arguments {
         var words: [String] = []
         try takeOptions(from: &rest)
         while let word = rest.popFirst() {
-            words.append(String(decoding: word, as: UTF8.self))
+            words.append(word.text)
             try takeOptions(from: &rest)
         }
         return words
@@ -210,7 +209,7 @@ extension Arguments {
     private mutating func takeSuccessor(from rest: inout ArraySlice<[UInt8]>) throws(Complaint) {
         try takeOptions(from: &rest)
         if action != .prompt { return }
-        let id = rest.popFirst().map { String(decoding: $0, as: UTF8.self) }
+        let id = rest.popFirst().map(\.text)
         if let id, UInt16(id) ?? 0 == 0 {
             throw Self.usage("invalid member ID \"\(id)\": expected a number from 1 to 65535")
         }

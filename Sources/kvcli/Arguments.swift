@@ -138,7 +138,7 @@ struct Arguments: Equatable {
     mutating func takeOptions(from rest: inout ArraySlice<[UInt8]>) throws(Complaint) {
         while let bytes = rest.first, bytes.count > 1, bytes.first == UInt8(ascii: "-") {
             rest = rest.dropFirst()
-            let word = String(decoding: bytes, as: UTF8.self)
+            let word = bytes.text
             if word == "--" { return }
             let parts = word.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
             let isAssigned = word.hasPrefix("--") && parts.count == 2
@@ -146,7 +146,7 @@ struct Arguments: Equatable {
             func value() throws(Complaint) -> String {
                 if isAssigned { return String(parts[1]) }
                 guard let next = rest.popFirst() else { throw Self.usage("\(name) needs a value") }
-                return String(decoding: next, as: UTF8.self)
+                return next.text
             }
             switch name {
             case "--endpoints": try takeEndpoints(try value(), from: name)
@@ -169,7 +169,7 @@ struct Arguments: Equatable {
             case "--prefix" where ownOptions == RegionCommand.options:
                 ownValues[name, default: ""] += try value() + "\0"
             case "--exec" where ownOptions.contains(name):
-                program = try [value()] + rest.map { String(decoding: $0, as: UTF8.self) }
+                program = try [value()] + rest.map(\.text)
                 rest = []
             case _
             where ownOptions.contains(name)

@@ -190,8 +190,7 @@ private struct CommandWriter: Sendable {
             }
         let name = Array(key.utf8)
         for command in commands {
-            var bytes: [UInt8] = []
-            RequestWriter.append(command, to: &bytes)
+            let bytes: [UInt8] = command.map(\.word).request
             let start = bytes.indices.first { bytes[$0...].starts(with: name) }
             templates.append((bytes, start.map { $0 + name.count - 12 }))
         }

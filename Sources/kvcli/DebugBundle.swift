@@ -80,8 +80,7 @@ struct DebugBundle: Equatable {
         return zip(questions, answers).map { question, answer in
             let text =
                 switch answer {
-                case .success(let value):
-                    String(decoding: ReplyFormatter.format(value, .text), as: UTF8.self)
+                case .success(let value): ReplyFormatter.format(value, .text).text
                 case .failure(let error): "\(error)\n"
                 }
             return section("\(member) \(question.joined(separator: " "))", text)

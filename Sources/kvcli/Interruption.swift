@@ -36,10 +36,7 @@ enum Interruption {
         _ body: @escaping @Sendable () async -> Success
     ) async -> Success {
         let task = Task { await body() }
-        let outer = subject.withLock { subject in
-            defer { subject = .running { task.cancel() } }
-            return subject
-        }
+        let outer = subject.withLock { exchange(&$0, with: .running { task.cancel() }) }
         var next = outer
         if case .typed(let isCancelled) = outer {
             if isCancelled { task.cancel() }

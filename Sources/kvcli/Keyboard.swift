@@ -87,11 +87,7 @@ struct Keyboard {
 
     /// Leaves the terminal as it was found; harmless at any time.
     static func rest() {
-        let mode = mode.withLock { mode in
-            defer { mode = nil }
-            return mode
-        }
-        guard let mode else { return }
+        guard let mode = mode.withLock({ $0.take() }) else { return }
         Console.write("\u{1b}[?2004l", to: .standardOutput)
         mode.end()
     }

@@ -100,7 +100,7 @@ struct Listener {
     ) async throws(Complaint) {
         // Each channel is confirmed by itself.
         let name = Array(command.prefix(1))
-        let isFollowing = String(decoding: command[0], as: UTF8.self).uppercased() == "KV.WATCH"
+        let isFollowing = command[0].text.uppercased() == "KV.WATCH"
         let requests = isFollowing ? [command] : command.dropFirst().map { name + [$0] }
         @Sendable func show(_ message: Value) {
             let value = message.elements.map { Value.array($0) } ?? message

@@ -130,7 +130,7 @@ struct Prompt {
         -> ExitCode?
     {
         guard let first = words.first else { return .success }
-        if ["quit", "exit"].contains(String(decoding: first, as: UTF8.self).lowercased()) {
+        if ["quit", "exit"].contains(first.text.lowercased()) {
             return nil
         }
         var next = arguments

@@ -53,10 +53,10 @@ final class BackupDirectory {
     ///
     /// A large database can take longer than anyone would wait, so its move goes on during the download.
     func pauseMoves() throws {
-        wasPausedBefore = try status("paused")?.integer == 1
+        wasPausedBefore = try status().number("paused") == 1
         try pause()
         let start: ContinuousClock.Instant = .now
-        while let moves = try status("moves")?.elements, !moves.isEmpty {
+        while case let moves = try status().list("moves"), !moves.isEmpty {
             let areDatabases: Bool = moves.allSatisfy {
                 ReplyFields($0).number("database") ?? 0 != 0
             }
@@ -91,10 +91,7 @@ final class BackupDirectory {
         _ = try call("KV.GROUP", "PAUSE", "\(Self.pauseMilliseconds)")
     }
 
-    private func status(_ field: String) throws -> Value? {
-        let parts: [Value] = try call("KV.GROUP", "STATUS").elements ?? []
-        return zip(parts, parts.dropFirst()).first { $0.0.text == field }?.1
-    }
+    private func status() throws -> ReplyFields { ReplyFields(try call("KV.GROUP", "STATUS")) }
 
     private func call(_ command: String...) throws -> Value {
         try send(command) { try $0.checked() }

@@ -111,13 +111,9 @@ enum DiskCheck {
             let (read, found): (Int, Int) = all.reduce((0, 0)) {
                 ($0.0 + $1.readBytes, $0.1 + $1.found)
             }
-            let line: String = "Scrubbing: \(percent)%, \(megabytes(read)) read, \(found) damaged"
+            let line: String = "Scrubbing: \(percent)%, \(read.megabytes) read, \(found) damaged"
             Console.write(erase + line + (isTerminal ? "" : "\n"), to: .standardError)
         }
-    }
-
-    private static func megabytes(_ bytes: Int) -> String {
-        "\(bytes / 1_000_000).\(bytes / 100_000 % 10) MB"
     }
 
     private static func show(_ results: [Result], _ format: Arguments.Format) -> ExitCode {
@@ -137,7 +133,7 @@ enum DiskCheck {
         } else {
             let rows: [[String]] = results.map { result in
                 let figures: [String] =
-                    [megabytes(result.readBytes)]
+                    [result.readBytes.megabytes]
                     + [result.found, result.repaired, result.unrepaired].map(String.init)
                 return [result.endpoint]
                     + (result.failure == nil ? figures : figures.map { _ in "-" })

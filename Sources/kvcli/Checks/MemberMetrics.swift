@@ -66,7 +66,7 @@ enum MemberWeb {
             guard result == .wouldBlock else { continue }
             if try socket.descriptor.wait(for: .read, timeoutMilliseconds: 5000).isEmpty { break }
         }
-        return String(decoding: answer, as: UTF8.self)
+        return answer.text
     }
 
     /// All members with their HTTP addresses, by what one of them tells of the cluster.

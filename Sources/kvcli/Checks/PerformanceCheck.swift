@@ -68,10 +68,8 @@ struct PerformanceCheck: Equatable {
         // Enough keys to reach all groups.
         let keys = target.isSharded ? (0..<2048).map { "\(key):\($0)" } : [key]
         let value = String(repeating: "x", count: 100)
-        let requests: [[UInt8]] = keys.map { key in
-            var request: [UInt8] = []
-            RequestWriter.append(["SET", key, value, "PX", "60000"], to: &request)
-            return request
+        let requests: [[UInt8]] = keys.map {
+            ["SET", $0, value, "PX", "60000"].map(\.word).request
         }
         let slots = keys.map { KeySlot.of($0.word) }
         let plan = Load.Plan(

@@ -99,7 +99,7 @@ struct TransactionSender {
     private static func completed(_ step: Step, _ reply: Value) -> Step {
         func number(_ value: Value) -> Int {
             guard case .bulk(let bytes) = value else { return -1 }
-            return Int(String(decoding: bytes, as: UTF8.self)) ?? -1
+            return Int(bytes.text) ?? -1
         }
         switch step {
         case .append, .write: return step

@@ -23,8 +23,7 @@ struct CommandTable: LineSyntax {
 
     /// The words of the last command in a text; nil within quotes.
     private static func words(of text: String) -> [String]? {
-        InlineArguments.split(Array((EnteredText(text).commands.last ?? "").utf8))?
-            .map { String(decoding: $0, as: UTF8.self) }
+        InlineArguments.split(Array((EnteredText(text).commands.last ?? "").utf8))?.map(\.text)
     }
 
     /// What may follow a text, to be shown behind it.
@@ -79,7 +78,7 @@ struct CommandTable: LineSyntax {
     func isSecret(_ line: String) -> Bool {
         // A line with unbalanced quotes is split at white space.
         let words =
-            InlineArguments.split(Array(line.utf8))?.map { String(decoding: $0, as: UTF8.self) }
+            InlineArguments.split(Array(line.utf8))?.map(\.text)
             ?? line.split(whereSeparator: \.isWhitespace).map(String.init)
         let names = words.map { $0.uppercased() }
         return switch names.first {

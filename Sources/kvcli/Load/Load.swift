@@ -217,9 +217,7 @@ private final class LoadClient: IOHandler {
                 isConnected = true
                 loop.modify(registration, interest: .read)
                 if let password = load.plan.target.password {
-                    RequestWriter.append(
-                        [Array("AUTH".utf8), Array(load.plan.target.user.utf8), password],
-                        to: &requests)
+                    requests += ["AUTH".word, load.plan.target.user.word, password].request
                     preamble = 1
                 }
                 // Slots and leaders may move during the load.
