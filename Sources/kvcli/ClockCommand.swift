@@ -117,7 +117,7 @@ enum ClockCommand: Equatable {
         }
         let rows: [[String]] = readings.map {
             [
-                $0.endpoint, "\($0.group)", "\(Timestamp(milliseconds: Int64($0["time"])))",
+                $0.endpoint, "\($0.group)", Int64($0["time"]).timeText,
                 seconds($0["wall_offset_ms"]), seconds($0.majorityOffset),
                 seconds($0["log_lead_ms"]),
             ]

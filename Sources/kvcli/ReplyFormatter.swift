@@ -52,40 +52,32 @@ enum ReplyFormatter {
         case .null: return line("(nil)")
         case .bulk(let bytes): return Array(quoted(bytes).utf8) + [UInt8(ascii: "\n")]
         case .verbatim(_, let text): return line(text.text)
-        case .array(let elements): return list(elements, ")", "(empty array)", prefix)
-        case .set(let elements): return list(elements, "~", "(empty set)", prefix)
-        case .push(let elements): return list(elements, ">", "(empty push)", prefix)
-        case .map(let entries): return map(entries, prefix)
+        case .array(let elements): return list(elements, ")", "(empty array)", prefix, annotated)
+        case .set(let elements): return list(elements, "~", "(empty set)", prefix, annotated)
+        case .push(let elements): return list(elements, ">", "(empty push)", prefix, annotated)
+        case .map(let entries): return list(entries, "#", "(empty hash)", prefix, pair)
         }
     }
 
-    private static func list(
-        _ elements: [Value], _ separator: String, _ empty: String, _ prefix: String
+    private static func list<Element>(
+        _ elements: [Element], _ separator: String, _ empty: String, _ prefix: String,
+        _ format: (Element, _ prefix: String) -> [UInt8]
     ) -> [UInt8] {
         if elements.isEmpty { return line(empty) }
         let width = "\(elements.count)".count
         let inner = prefix + String(repeating: " ", count: width + 2)
         var out: [UInt8] = []
         for (index, element) in elements.enumerated() {
-            let head = padded(index + 1, width) + separator + " "
+            let head = "\(index + 1)".leftPadded(to: width) + separator + " "
             out += ((index == 0 ? "" : prefix) + head).utf8
-            out += annotated(element, prefix: inner)
+            out += format(element, inner)
         }
         return out
     }
 
-    private static func map(_ entries: [Value.Entry], _ prefix: String) -> [UInt8] {
-        if entries.isEmpty { return line("(empty hash)") }
-        let width = "\(entries.count)".count
-        let inner = prefix + String(repeating: " ", count: width + 2)
-        var out: [UInt8] = []
-        for (index, entry) in entries.enumerated() {
-            out += ((index == 0 ? "" : prefix) + padded(index + 1, width) + "# ").utf8
-            out += annotated(entry.key, prefix: inner).dropLast()
-            out += " => ".utf8
-            out += annotated(entry.value, prefix: inner)
-        }
-        return out
+    private static func pair(_ entry: Value.Entry, prefix: String) -> [UInt8] {
+        let key: [UInt8] = annotated(entry.key, prefix: prefix).dropLast()
+        return key + " => ".word + annotated(entry.value, prefix: prefix)
     }
 
     private static func raw(_ value: Value) -> [UInt8] {
@@ -130,8 +122,4 @@ enum ReplyFormatter {
 
     private static func line(_ text: String) -> [UInt8] { (text.escapingControls + "\n").word }
 
-    private static func padded(_ number: Int, _ width: Int) -> String {
-        let text = "\(number)"
-        return String(repeating: " ", count: max(0, width - text.count)) + text
-    }
 }

@@ -75,9 +75,7 @@ struct SkipCommand: Equatable {
             ("group", .integer(halt.group)), ("position", .string(halt.position)),
             ("command", .string(halt.command)),
         ])
-        Console.show(
-            arguments.format == .json ? result.outputLine : "skipped \(halt.subject)\n",
-            to: .standardOutput)
+        Console.show(arguments.format == .json ? result.outputLine : "skipped \(halt.subject)\n")
         if halts.contains(where: { $0.group != halt.group }) {
             Console.show(
                 "Another group is halted too. Run the command again.\n", to: .standardError)

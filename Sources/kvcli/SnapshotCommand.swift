@@ -50,7 +50,7 @@ extension Backup {
         let rows = [
             ["cluster", "\(cluster)"], ["index", "\(index)"],
             ["term", "\(term)"],
-            ["time", "\(Timestamp(milliseconds: time.milliseconds))"],
+            ["time", time.milliseconds.timeText],
             ["members", list], ["machine version", "\(machineVersion)"],
             ["bytes", "\(byteCount)"], ["hash", hash],
         ]
@@ -62,7 +62,7 @@ extension Backup {
                 ("clusterId", .string("\(cluster)")),
                 ("index", .integer(index.rawValue)),
                 ("term", .integer(term.rawValue)),
-                ("time", .string("\(Timestamp(milliseconds: time.milliseconds))")),
+                ("time", .string(time.milliseconds.timeText)),
                 (
                     "members",
                     .array(

@@ -65,6 +65,9 @@ extension String {
         return lines
     }
 
+    /// The text wrapped to 80 columns, with a line break at the end.
+    var paragraph: String { wrapped(to: 80).joined(separator: "\n") + "\n" }
+
     /// The text with spaces before it, if it is shorter than that.
     func leftPadded(to width: Int) -> String {
         String(repeating: " ", count: max(0, width - count)) + self

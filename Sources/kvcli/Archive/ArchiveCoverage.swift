@@ -12,12 +12,7 @@ struct ArchiveCoverage {
 
     init(_ archive: ArchivedHistory) {
         (hasEnded, laggingGroups) = (archive.hasEnded, archive.laggingGroups)
-        ranges = archive.ranges.map {
-            (
-                "\(Timestamp(milliseconds: $0.lowerBound))",
-                "\(Timestamp(milliseconds: $0.upperBound))"
-            )
-        }
+        ranges = archive.ranges.map { ($0.lowerBound.timeText, $0.upperBound.timeText) }
     }
 
     var text: String {

@@ -152,12 +152,12 @@ struct ArchiveRunner {
             let line: String = String(match.text.map { $0.isWhitespace ? " " : $0 })
                 .escapingControls
             table.rows.append([
-                Self.time(match.time), "\(match.position)",
+                match.time.timeText, "\(match.position)",
                 line.count > width ? "\(line.prefix(width - 1))…" : line,
             ])
             rows.append(
                 .object([
-                    ("time", .string(Self.time(match.time))),
+                    ("time", .string(match.time.timeText)),
                     ("position", .string("\(match.position)")), ("command", .string(match.text)),
                 ]))
         }
@@ -224,7 +224,7 @@ struct ArchiveRunner {
         let exact: String =
             switch restoration.point {
             case .latest: ""
-            case .time(let time): "--to-time \(Self.time(time))"
+            case .time(let time): "--to-time \(time.timeText)"
             case .before(let position): "--before \(position)"
             }
         let checksum: UInt32 =
@@ -297,7 +297,4 @@ struct ArchiveRunner {
         histories.map { "--cluster \($0.cluster) --epoch \($0.epoch)" }.joined(separator: ", ")
     }
 
-    private static func time(_ milliseconds: Int64) -> String {
-        "\(Timestamp(milliseconds: milliseconds))"
-    }
 }

@@ -56,7 +56,7 @@ extension ShardedBackup {
         let hash: String = Backup.hexadecimal(checksum)
         let keyCount: UInt64 = snapshots.reduce(0) { $0 + contents(of: $1).keyCount }
         func time(of snapshot: GroupSnapshot) -> String {
-            "\(Timestamp(milliseconds: snapshot.entry.time.milliseconds))"
+            snapshot.entry.time.milliseconds.timeText
         }
         guard format != .json else {
             let groups: [JSON] = snapshots.map {

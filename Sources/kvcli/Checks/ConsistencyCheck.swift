@@ -95,8 +95,7 @@ struct ConsistencyCheck: Equatable {
         let transactions: String = Self.text(report, members)
         let text: String =
             (report.isConsistent ? singleKeys + transactions : transactions + "\n" + singleKeys)
-            + skipped.map { "Skipped \($0)".wrapped(to: 80).joined(separator: "\n") + "\n" }
-            .joined()
+            + skipped.map { "Skipped \($0)".paragraph }.joined()
         if format == .json {
             let output: JSON = [
                 "consistent": .bool(isConsistent), "operations": .integer(result.count),

@@ -104,8 +104,7 @@ struct PerformanceCheck: Equatable {
         }
         Console.show(
             arguments.format == .json
-                ? json(members, result).outputLine : text(members, result, arguments.format),
-            to: .standardOutput)
+                ? json(members, result).outputLine : text(members, result, arguments.format))
         return .success
     }
 

@@ -51,7 +51,7 @@ struct GroupRepairCommand {
                 in: BackupFolder.backup(at: path),
                 for: try call(request + ["EMPTY", "DRYRUN"], on: link))
             notes = parts.prefix(1).map {
-                "the data comes from the backup of \(Timestamp(milliseconds: $0.snapshot.entry.time.milliseconds))"
+                "the data comes from the backup of \($0.snapshot.entry.time.milliseconds.timeText)"
             }
             for part in parts {
                 request += [

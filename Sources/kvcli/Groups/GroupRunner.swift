@@ -81,8 +81,7 @@ struct GroupRunner: Sendable {
         let parts = text.split(separator: ": ", maxSplits: 1)
         let items = parts.dropFirst().flatMap { $0.split(separator: "; ") }.map { "- \($0)" }
         let head = "Warning: \(parts.first ?? "")\(items.isEmpty ? "." : ":")"
-        return head.wrapped(to: 80).joined(separator: "\n") + "\n" + PlanStatus.text(of: items)
-            + "\n"
+        return head.paragraph + PlanStatus.text(of: items) + "\n"
     }
 
     // MARK: Following the plan

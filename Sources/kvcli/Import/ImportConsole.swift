@@ -14,7 +14,7 @@ final class ImportConsole: ImportReport {
 
     func say(_ text: String) {
         clear()
-        Console.show(text.wrapped(to: 80).joined(separator: "\n") + "\n")
+        Console.show(text.paragraph)
     }
 
     /// At a terminal one line that changes, in a log another now and then.

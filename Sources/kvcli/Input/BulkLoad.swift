@@ -47,9 +47,7 @@ struct BulkLoad {
         }
         while await runNextBatch() {}
         await runner.close()
-        guard Console.write("errors: \(errors), replies: \(replies)\n", to: .standardOutput) else {
-            throw Complaint("cannot write to standard output", .inputOutput)
-        }
+        try Console.showResult("errors: \(errors), replies: \(replies)\n")
         return code
     }
 

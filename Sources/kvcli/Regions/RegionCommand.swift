@@ -148,14 +148,10 @@ struct RegionConsole {
     let timeout: Duration
 
     /// Writes a paragraph to standard error.
-    func say(_ text: String) { Console.show(Self.paragraph(text), to: .standardError) }
+    func say(_ text: String) { Console.show(text.paragraph, to: .standardError) }
 
     func finish(_ text: String, _ json: JSON) throws {
         try Console.showResult(format == .json ? json.outputLine : text)
-    }
-
-    static func paragraph(_ text: String) -> String {
-        text.wrapped(to: 80).joined(separator: "\n") + "\n"
     }
 
     /// Polls for the timeout, but at least for `minimum`.

@@ -101,7 +101,7 @@ struct RegionPromotion {
             .object([("group", .integer($0.group)), ("sourceIndex", .integer($0.index.rawValue))])
         }
         try console.finish(
-            RegionConsole.paragraph(text)
+            text.paragraph
                 + (positions.isEmpty ? "" : "\n" + table.text(isBoxed: console.format == .table)),
             .object([
                 ("primary", .string(own.cluster)), ("epoch", .integer(own.record.epoch)),

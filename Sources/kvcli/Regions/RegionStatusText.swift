@@ -19,9 +19,7 @@ struct RegionStatusText {
     init(_ status: ReplyFields) { self.status = status }
 
     var peerAddresses: [String] { status.list("peer_addresses").compactMap(\.text) }
-    var replicatedTime: String? {
-        status.number("replicated_time").map { "\(Timestamp(milliseconds: Int64($0)))" }
-    }
+    var replicatedTime: String? { status.number("replicated_time").map { Int64($0).timeText } }
     var copiedBytes: Int { groups.reduce(0) { $0 &+ Int($1[3]) } }
 
     var formerPrimaries: [FormerPrimary] {

@@ -149,7 +149,7 @@ struct RegionSwitch {
     private func finish(_ own: ClusterDescription, _ text: String, stopped: Int?) throws {
         let stops: StopConfirmation = try StopConfirmation(of: standby)
         try console.finish(
-            RegionConsole.paragraph("Cluster \(own.cluster) \(text)\(stops.warning)"),
+            "Cluster \(own.cluster) \(text)\(stops.warning)".paragraph,
             .object([
                 ("primary", .string(own.cluster)), ("stoppedMilliseconds", .integer(stopped)),
                 stops.json,

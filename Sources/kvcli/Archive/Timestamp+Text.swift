@@ -48,3 +48,8 @@ extension Timestamp {
             + String(zone)
     }
 }
+
+extension Int64 {
+    /// Milliseconds since 1970 as a time, such as `2026-11-21T12:00:00.250Z`.
+    var timeText: String { Timestamp(milliseconds: self).description }
+}
