@@ -28,6 +28,11 @@ enum SnapshotCommand: Equatable {
 }
 
 extension Complaint {
+    /// The complaint for a `RaftError`, or the error itself if it is a complaint; nil for any other error.
+    static func known(_ error: any Error) -> Complaint? {
+        error as? Complaint ?? (error as? RaftError).map { Complaint($0) }
+    }
+
     /// What is wrong with a backup, or where it was to go.
     init(_ error: RaftError) {
         let code: ExitCode =

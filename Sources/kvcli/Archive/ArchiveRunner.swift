@@ -32,17 +32,13 @@ struct ArchiveRunner {
                 try runner.restore(point, to: destination, memoryBytes: bytes)
             }
             return .success
-        } catch let complaint as Complaint {
-            throw complaint
-        } catch let error as RaftError {
-            throw Complaint(error)
         } catch ObjectStoreError.temporary(let text) {
             throw Complaint(text, .cannotConnect)
         } catch {
-            throw Complaint(
-                "\(error)",
+            let code: ExitCode =
                 error is ArchiveError
-                    ? .invalidInput : error is SystemError ? .inputOutput : .failure)
+                ? .invalidInput : error is SystemError ? .inputOutput : .failure
+            throw Complaint.known(error) ?? Complaint("\(error)", code)
         }
     }
 

@@ -34,10 +34,9 @@ struct GroupDownloader {
             return try GroupDownloader(
                 arguments: arguments, directory: directory, destination: destination
             ).downloadUntilComplete()
-        } catch let error as RaftError {
-            throw Complaint(error)
         } catch {
-            throw error as? Complaint ?? Complaint("cannot download the groups: \(error)", .failure)
+            throw Complaint.known(error)
+                ?? Complaint("cannot download the groups: \(error)", .failure)
         }
     }
 

@@ -28,13 +28,11 @@ struct GroupRepairCommand {
         do {
             // The node that has the uploads has to get the request too.
             return try run(on: try connect(to: arguments.endpoints), maySwitch: true)
-        } catch let error as RaftError {
-            throw Complaint(error)
         } catch let error as ServerLink.Broken {
             throw Complaint(
                 "lost the connection (\(error.reason)). See: kvcli group status", .cannotConnect)
         } catch {
-            throw error as? Complaint
+            throw Complaint.known(error)
                 ?? Complaint("cannot repair group \(group): \(error)", .failure)
         }
     }

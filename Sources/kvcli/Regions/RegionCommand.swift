@@ -105,10 +105,8 @@ struct RegionCommand: Equatable {
                 ).run()
             }
             return .success
-        } catch let error as RaftError {
-            throw Complaint(error)
         } catch {
-            throw error as? Complaint
+            throw Complaint.known(error)
                 ?? Complaint(
                     "region \(kind) has failed: \(error)",
                     error is SystemError ? .inputOutput : .failure)
