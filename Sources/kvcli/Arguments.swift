@@ -158,9 +158,9 @@ struct Arguments: Equatable {
             case "--password-file": try takePassword(from: try value())
             case "--data-dir" where !ownOptions.contains(name): dataDirectory = try value()
             case "--tls" where !isAssigned: tls = tls ?? .init()
-            case "--cacert": tls = with(tls, \.authorities, try value())
-            case "--cert": tls = with(tls, \.certificate, try value())
-            case "--key" where !ownOptions.contains(name): tls = with(tls, \.key, try value())
+            case "--cacert": enabledTLS.authorities = try value()
+            case "--cert": enabledTLS.certificate = try value()
+            case "--key" where !ownOptions.contains(name): enabledTLS.key = try value()
             case "-x" where !isAssigned: takesValueFromInput = true
             case "--pipe" where !isAssigned: action = .pipe
             case "--help" where !isAssigned: action = .help
@@ -187,13 +187,9 @@ struct Arguments: Equatable {
     }
 
     /// Whoever names a file means TLS.
-    private func with(
-        _ tls: KVClient.Options.TLS?, _ file: WritableKeyPath<KVClient.Options.TLS, String?>,
-        _ path: String
-    ) -> KVClient.Options.TLS {
-        var tls = tls ?? .init()
-        tls[keyPath: file] = path
-        return tls
+    private var enabledTLS: KVClient.Options.TLS {
+        get { tls ?? .init() }
+        set { tls = newValue }
     }
 
     private mutating func takePassword(from path: String) throws(Complaint) {

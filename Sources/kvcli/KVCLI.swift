@@ -64,9 +64,7 @@ import SwiftRaftPlatform
     /// Carries out what the command line, or a line at a prompt, asks for.
     static func run(_ arguments: Arguments) async throws(Complaint) -> ExitCode {
         switch arguments.action {
-        case .prompt, .help:
-            Console.write(Help.text, to: .standardOutput)
-            return .success
+        case .prompt, .help: Console.write(Help.text, to: .standardOutput)
         case .explain(let words):
             guard let text = CommandTable.all.help(for: words) else {
                 throw Complaint(
@@ -74,10 +72,7 @@ import SwiftRaftPlatform
                     .invalidInput)
             }
             Console.write(text, to: .standardOutput)
-            return .success
-        case .version:
-            Console.write(Help.version, to: .standardOutput)
-            return .success
+        case .version: Console.write(Help.version, to: .standardOutput)
         case .pipe:
             var load = try BulkLoad(arguments)
             return try await load.run()
@@ -122,22 +117,16 @@ import SwiftRaftPlatform
         case .checkHistory(let check): return try check.run(arguments)
         case .bundle(let bundle):
             try await bundle.write(try await Runner(arguments, .none).everybody(), arguments)
-            return .success
-        case .importData(let command):
-            try await command.run(arguments)
-            return .success
-        case .exportData(let command):
-            try await command.run(arguments)
-            return .success
-        case .completion(let shell):
-            Console.write(shell.script, to: .standardOutput)
-            return .success
+        case .importData(let command): try await command.run(arguments)
+        case .exportData(let command): try await command.run(arguments)
+        case .completion(let shell): Console.write(shell.script, to: .standardOutput)
         case .watch(let command):
             return try await stoppable { () throws(Complaint) in
                 try await command.run(arguments)
                 return .success
             }
         }
+        return .success
     }
 
     /// Runs what Ctrl-C ends in an orderly way.
@@ -187,15 +176,8 @@ import SwiftRaftPlatform
     private static var commandLine: [[UInt8]] {
         (1..<max(1, Int(CommandLine.argc))).compactMap { index in
             guard let text = CommandLine.unsafeArgv[index] else { return nil }
-            return Array(UnsafeBufferPointer(start: text, count: length(of: text)))
-                .map { UInt8(bitPattern: $0) }
+            return (0...).prefix { text[$0] != 0 }.map { UInt8(bitPattern: text[$0]) }
         }
-    }
-
-    private static func length(of text: UnsafePointer<CChar>) -> Int {
-        var length = 0
-        while text[length] != 0 { length += 1 }
-        return length
     }
 
     /// Readable when one of the signals has come, which do nothing else then.

@@ -31,7 +31,7 @@ struct Keyboard {
     }
 
     /// The next text that is entered; nil if there will be none.
-    mutating func next(_ prompt: String) throws(Complaint) -> String? {
+    mutating func next(_ prompt: String) -> String? {
         Self.listen()
         defer { Self.rest() }
         editor.begin(prompt)
@@ -53,13 +53,13 @@ struct Keyboard {
                 Process.stop()
                 Self.listen()
                 editor.begin(prompt)
-            case nil: guard try readMore() else { return nil }
+            case nil: guard readMore() else { return nil }
             }
         }
     }
 
     /// Waits for keys, or for a terminal of another size; false if there is no terminal any more.
-    private mutating func readMore() throws(Complaint) -> Bool {
+    private mutating func readMore() -> Bool {
         do throws(SystemError) {
             let input = FileDescriptor.standardInput
             if try FileDescriptor.waitForInput(of: [sizeChanges, input]) == 0 {

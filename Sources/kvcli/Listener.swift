@@ -9,23 +9,15 @@ struct Listener {
     /// Asks a member to send them, each time anew.
     typealias Begin = @Sendable (KVClient) async throws(ClientError) -> Void
 
-    private let arguments: Arguments
-    private let begin: Begin
-    private let take: @Sendable (Value) -> Void
+    let arguments: Arguments
+    let begin: Begin
+    /// Called for each message, one after the other; as long as it blocks, no more are sent.
+    let take: @Sendable (Value) -> Void
 
     /// How often a member is asked whether it is still one of those that know what happens.
     private static let pause = Duration.milliseconds(500)
     /// For how long it may know nothing new: an election takes less.
     private static let oldestMilliseconds: Int64 = 5000
-
-    /// - Parameter take: Called for each message, one after the other; as long as it blocks, no more are sent.
-    init(
-        _ arguments: Arguments, begin: @escaping Begin, take: @escaping @Sendable (Value) -> Void
-    ) {
-        self.arguments = arguments
-        self.begin = begin
-        self.take = take
-    }
 
     /// Whether a command is answered by messages, one after the other.
     static func isMeant(by command: [[UInt8]]) -> Bool {
@@ -46,7 +38,7 @@ struct Listener {
                     listener: take)
                 do throws(ClientError) {
                     _ = try await client.call("HELLO", "3")
-                    if hasBegun { tell("reconnected to \(client.endpoint)") }
+                    if hasBegun { Console.complain("reconnected to \(client.endpoint)") }
                     try await begin(client)
                     hasBegun = true
                     if let members = try? await client.call("KV.MEMBER", "LIST").clientAddresses {
@@ -55,7 +47,7 @@ struct Listener {
                     while try await knowsWhatHappens(client) {
                         try? await Task.sleep(for: Self.pause)
                     }
-                    tell(
+                    Console.complain(
                         "\(client.endpoint) has lost contact with the other members; trying another one"
                     )
                 } catch {
@@ -68,7 +60,7 @@ struct Listener {
                 guard hasBegun, !Self.isRefusal(error) else {
                     throw Complaint(error, endpointCount: endpoints.count)
                 }
-                tell("\(error)")
+                Console.complain("\(error)")
                 try? await Task.sleep(for: Self.pause)
             }
             // Whoever comes next is tried first.
@@ -92,8 +84,6 @@ struct Listener {
         if case .server = error { true } else { false }
     }
 
-    private func tell(_ text: String) { Console.complain(text) }
-
     /// Listens to what a command asks for, in a database, and prints what comes.
     static func print(
         _ command: [[UInt8]], _ database: Int, _ arguments: Arguments, _ style: ReplyFormatter.Style
@@ -107,7 +97,7 @@ struct Listener {
             Console.write(ReplyFormatter.format(value, style), to: .standardOutput)
         }
         Console.note("Reading messages... (press Ctrl-C to quit)")
-        try await Listener(arguments) { client throws(ClientError) in
+        try await Listener(arguments: arguments) { client throws(ClientError) in
             if database != arguments.database { _ = try await client.call("SELECT", "\(database)") }
             for request in requests { show(try await client.call(request)) }
         } take: { message in

@@ -38,7 +38,7 @@ struct Prompt {
     mutating func run(sizeChanges: FileDescriptor) async throws(Complaint) -> ExitCode {
         if var keyboard = Keyboard(Process.environment, sizeChanges: sizeChanges) {
             Interruption.awaitCommand()
-            while let entered = try keyboard.next(text) {
+            while let entered = keyboard.next(text) {
                 for command in EnteredText(entered).commands {
                     guard let code = await runTyped(command) else { return .success }
                     guard [.success, .failure, .notFound, .conditionFailed].contains(code) else {

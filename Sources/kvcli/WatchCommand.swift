@@ -18,7 +18,7 @@ struct WatchCommand: Equatable {
         // How far it has come, whichever member told it; nil while only all keys as they are help on.
         let place = Locked<String?>(since ?? "NOW")
         let prefix = prefix
-        try await Listener(arguments) { client throws(ClientError) in
+        try await Listener(arguments: arguments) { client throws(ClientError) in
             var request = ["KV.WATCH", "PREFIX", prefix]
             if let revision = place.withLock({ $0 }) { request += ["SINCE", revision] }
             _ = try await client.call(request.map { Array($0.utf8) })

@@ -25,16 +25,11 @@ enum MemberWeb {
         let tls = try arguments.tlsContext()
         let result = await withCheckedContinuation { continuation in
             Thread.spawn(name: "http") {
-                let result: Result<String, Complaint>
-                do {
-                    result = .success(try read(path, at: endpoint, tls, arguments))
-                } catch {
-                    result = .failure(Complaint("\(endpoint): \(error)", .cannotConnect))
-                }
-                continuation.resume(returning: result)
+                continuation.resume(
+                    returning: Result { try read(path, at: endpoint, tls, arguments) })
             }
         }
-        let answer = try result.get()
+        let answer = try result.mapError { Complaint("\(endpoint): \($0)", .cannotConnect) }.get()
         guard let head = answer.firstRange(of: "\r\n\r\n"), answer.hasPrefix("HTTP/1.1 ") else {
             throw Complaint("\(endpoint) did not send an HTTP response", .failure)
         }
@@ -106,15 +101,9 @@ struct MemberMetrics {
     /// The bound, in seconds, that this part of a histogram did not exceed; nil if it has none.
     func quantile(_ part: Double, of name: String) -> Double? {
         let start = "\(name)_bucket{le=\""
-        let bounds = values.keys.filter { $0.hasPrefix(start) }
-            .compactMap { Double($0.dropFirst(start.count).dropLast(2)) }.sorted()
         let total = self["\(name)_count"]
         guard total > 0 else { return nil }
-        return bounds.first { bound in
-            let names = values.keys.filter {
-                $0.hasPrefix(start) && Double($0.dropFirst(start.count).dropLast(2)) == bound
-            }
-            return names.contains { self[$0] >= total * part }
-        }
+        return values.filter { $0.key.hasPrefix(start) && $0.value >= total * part }
+            .compactMap { Double($0.key.dropFirst(start.count).dropLast(2)) }.min()
     }
 }

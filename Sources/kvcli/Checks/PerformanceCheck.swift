@@ -87,10 +87,13 @@ struct PerformanceCheck: Equatable {
         }
         let members = known.compactMap { id, address -> Member? in
             guard let old = before[address], let new = after[address] else { return nil }
-            var member = Member(
-                address, new.since(old), isLeader: new["raft_is_leader"] == 1, elapsed)
-            member.id = id
-            return member
+            let change: MemberMetrics = new.since(old)
+            return Member(
+                id: id, endpoint: address, isLeader: new["raft_is_leader"] == 1,
+                disk: change["raft_log_write_duration_seconds_sum"] / elapsed,
+                work: change["raft_turn_duration_seconds_sum"] / elapsed,
+                processors: change["process_cpu_seconds_total"] / elapsed,
+                slowestWrite: change.quantile(0.99, of: "raft_log_write_duration_seconds"))
         }
         let silent = known.filter { before[$0.address] == nil || after[$0.address] == nil }
         if !silent.isEmpty {
@@ -259,13 +262,4 @@ extension PerformanceCheck.Member {
         slowestWrite.map { "\(BenchCommand.rounded($0 * 1000, 2)) ms" } ?? "-"
     }
 
-    /// - Parameter change: What was added to its metrics in so many seconds.
-    init(_ endpoint: String, _ change: MemberMetrics, isLeader: Bool, _ seconds: Double) {
-        self.endpoint = endpoint
-        self.isLeader = isLeader
-        disk = change["raft_log_write_duration_seconds_sum"] / seconds
-        work = change["raft_turn_duration_seconds_sum"] / seconds
-        processors = change["process_cpu_seconds_total"] / seconds
-        slowestWrite = change.quantile(0.99, of: "raft_log_write_duration_seconds")
-    }
 }
