@@ -25,7 +25,6 @@ final class ReplicaHost: NodeServices, RestoreServices, RepairServices, @uncheck
     /// False if the cluster was created without `--groups`.
     private let mayCreateGroups: Bool
     private let loop: EventLoop
-    private let logger: Log
     private let process: ReplicaWiring.Process
     /// Called when ``replicaCount`` may have changed.
     var onCountChanged: (() -> Void)?
@@ -41,19 +40,16 @@ final class ReplicaHost: NodeServices, RestoreServices, RepairServices, @uncheck
     }
 
     init(
-        _ options: ServerOptions, budget: MemoryBudget?, transport: TCPTransport, loop: EventLoop,
-        log: Log
-    )
-        throws(RaftError)
-    {
+        _ options: ServerOptions, budget: MemoryBudget?, transport: TCPTransport, loop: EventLoop
+    ) throws(RaftError) {
         self.options = options
         self.budget = budget
         scrubRate = ScrubRate(bytesPerSecond: options.scrub.bytesPerSecond)
         retention = LogRetentionBudget(maximumBytes: options.retainedLogBytes)
         self.loop = loop
-        logger = log
         process = ReplicaWiring.Process(
-            write: { log.write($0, $1) }, hasConnection: { transport.hasConnection(from: $0) })
+            write: { Log.shared.write($0, $1) },
+            hasConnection: { transport.hasConnection(from: $0) })
         directories = ReplicaDirectories(in: options.dataDirectory)
         restored = RestoredSnapshots(in: options.dataDirectory)
         host = try RaftHost(
@@ -231,7 +227,7 @@ final class ReplicaHost: NodeServices, RestoreServices, RepairServices, @uncheck
     func send(packet: [UInt8], to node: MemberID) { host.send(packet: packet, to: node) }
 
     func log(_ message: String, isWarning: Bool, _ fields: KeyValuePairs<String, String>) {
-        logger.write(
+        Log.shared.write(
             isWarning ? .warning : .info,
             LogRecord(
                 message, pairs: fields.map { ($0, Int($1) ?? $1 as any CustomStringConvertible) }))

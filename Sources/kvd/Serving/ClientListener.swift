@@ -11,7 +11,6 @@ final class ClientListener: IOHandler, TurnTaker {
 
     private let loop: EventLoop
     private let descriptor: FileDescriptor
-    private let log: Log
     private var file: UnixSocket?
     private var registration: Registration?
     private var accept: ((Socket, SocketAddress) -> Void)?
@@ -26,7 +25,7 @@ final class ClientListener: IOHandler, TurnTaker {
     private static let crowdNanoseconds: UInt64 = 10_000_000
 
     /// Takes the port; throws if it is taken.
-    init(_ address: SocketAddress, loop: EventLoop, log: Log) throws(SystemError) {
+    init(_ address: SocketAddress, loop: EventLoop) throws(SystemError) {
         descriptor = try TCP.listen(on: address)
         do throws(SystemError) {
             // A client whose host has vanished is dropped after a minute. Otherwise it would keep its connection slot, and
@@ -38,12 +37,11 @@ final class ClientListener: IOHandler, TurnTaker {
             throw error
         }
         self.loop = loop
-        self.log = log
     }
 
-    init(_ file: UnixSocket, at address: SocketAddress, loop: EventLoop, log: Log) {
+    init(_ file: UnixSocket, at address: SocketAddress, loop: EventLoop) {
         (self.file, self.address, descriptor) = (file, address, file.descriptor)
-        (self.loop, self.log) = (loop, log)
+        self.loop = loop
     }
 
     /// Begins to accept clients.
@@ -83,7 +81,8 @@ final class ClientListener: IOHandler, TurnTaker {
                     accept?(Socket(client), file == nil ? address : self.address)
                 }
             } catch {
-                log.write(.warning, "cannot accept clients; will try again", ["error": error])
+                Log.shared.write(
+                    .warning, "cannot accept clients; will try again", ["error": error])
                 return pause(Self.pauseNanoseconds)
             }
         }

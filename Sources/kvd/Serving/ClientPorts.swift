@@ -18,18 +18,18 @@ struct ClientPorts {
 
     /// Binds the ports.
     /// - Parameter loop: The loop that accepts connections.
-    init(_ options: ServerOptions, loop: EventLoop, log: Log) throws(SystemError) {
-        client = try ClientListener(options.clientAddress, loop: loop, log: log)
+    init(_ options: ServerOptions, loop: EventLoop) throws(SystemError) {
+        client = try ClientListener(options.clientAddress, loop: loop)
         proxy = try options.sharding.proxyAddress.map { address throws(SystemError) in
-            try ClientListener(address, loop: loop, log: log)
+            try ClientListener(address, loop: loop)
         }
-        http = try Self.listenForHTTP(options, loop, log)
-        sentinel = try SentinelPort(options, client: client.address, loop: loop, log: log)
+        http = try Self.listenForHTTP(options, loop)
+        sentinel = try SentinelPort(options, client: client.address, loop: loop)
         unix = options.unixSocket.address.map { address in
             do throws(SystemError) {
                 let file: UnixSocket = try UnixSocket(
                     listeningAt: address, mode: options.unixSocket.mode)
-                return ClientListener(file, at: address, loop: loop, log: log)
+                return ClientListener(file, at: address, loop: loop)
             } catch {
                 KVD.fail(.failure, "cannot use --unix-socket: \(UnixSocket.advice(for: error))")
             }
@@ -80,18 +80,18 @@ struct ClientPorts {
 
     /// Binds the configured address. Without one it binds the preferred port, or any free port if that is taken.
     private static func listenForHTTP(
-        _ options: ServerOptions, _ loop: EventLoop, _ log: Log
+        _ options: ServerOptions, _ loop: EventLoop
     ) throws(SystemError) -> ClientListener {
         if let address = options.httpAddress {
-            return try ClientListener(address, loop: loop, log: log)
+            return try ClientListener(address, loop: loop)
         }
         let preferred: UInt16 =
             Process.environment[Settings.preferredHTTPPortVariable].flatMap { UInt16($0) }
             ?? defaultHTTPPort
         do throws(SystemError) {
-            return try ClientListener(.loopback(port: preferred), loop: loop, log: log)
+            return try ClientListener(.loopback(port: preferred), loop: loop)
         } catch {
-            return try ClientListener(.loopback(port: 0), loop: loop, log: log)
+            return try ClientListener(.loopback(port: 0), loop: loop)
         }
     }
 }

@@ -9,7 +9,6 @@ final class Encryption: TurnTaker, @unchecked Sendable {
     let credentials: TLSCredentials
     private let demand: CertificateDemand
     private let loop: EventLoop
-    private let log: Log
     private var isReading = false
     private var nextLook: UInt64
     /// Why the files on disk are not in use; nil if they are.
@@ -23,15 +22,14 @@ final class Encryption: TurnTaker, @unchecked Sendable {
     /// Anybody can cause them.
     private static let reasonsPerMinute = 16
 
-    init(_ credentials: TLSCredentials, _ options: TLSSettings, loop: EventLoop, log: Log) {
+    init(_ credentials: TLSCredentials, _ options: TLSSettings, loop: EventLoop) {
         self.credentials = credentials
         demand = options.clients.demand
         self.loop = loop
-        self.log = log
         nextLook = loop.now + Self.lookNanoseconds
         loop.add(self, phase: .collect)
         if let error = credentials.dateProblem {
-            log.write(
+            Log.shared.write(
                 .warning, "TLS connections will fail until the files are valid", ["error": error])
         }
     }
@@ -68,7 +66,7 @@ final class Encryption: TurnTaker, @unchecked Sendable {
                 isReading = false
                 tell(result, isAsked: isAsked)
                 guard let rejection else { return }
-                log.write(
+                Log.shared.write(
                     .warning,
                     "members and clients with the previous CA file will reject the new TLS certificate",
                     ["error": rejection])
@@ -81,14 +79,14 @@ final class Encryption: TurnTaker, @unchecked Sendable {
         case .success(let hasChanged):
             problem = nil
             if hasChanged {
-                log.write(.info, "reloaded TLS certificates")
+                Log.shared.write(.info, "reloaded TLS certificates")
             } else if isAsked {
-                log.write(.info, "TLS certificates are unchanged")
+                Log.shared.write(.info, "TLS certificates are unchanged")
             }
         case .failure(let error):
             // It is looked at again and again.
             if error != problem || isAsked {
-                log.write(
+                Log.shared.write(
                     .warning, "cannot reload TLS certificates; keeping the current ones",
                     ["error": error])
             }
@@ -107,7 +105,7 @@ final class Encryption: TurnTaker, @unchecked Sendable {
             return
         }
         toldReasons.append(reason)
-        log.write(
+        Log.shared.write(
             .warning, "TLS handshake with a client failed", ["client": address, "error": reason])
     }
 }

@@ -13,21 +13,19 @@ struct SentinelPort {
 
     /// Opens the port; nil if it is turned off.
     /// - Parameter client: The address of the client port.
-    init?(
-        _ options: ServerOptions, client: SocketAddress, loop: EventLoop, log: Log
-    ) throws(SystemError) {
+    init?(_ options: ServerOptions, client: SocketAddress, loop: EventLoop) throws(SystemError) {
         switch options.sentinel.address {
         case .off: return nil
-        case .given(let address): listener = try ClientListener(address, loop: loop, log: log)
+        case .given(let address): listener = try ClientListener(address, loop: loop)
         case .derived:
             let asked = Int(options.clientAddress.port)
             let port = asked == 0 ? 0 : UInt16(exactly: asked + SentinelOptions.portOffset) ?? 0
             do throws(SystemError) {
-                listener = try ClientListener(client.with(port: port), loop: loop, log: log)
+                listener = try ClientListener(client.with(port: port), loop: loop)
             } catch {
                 // An announced address depends on this port. Otherwise a port that nobody asked for must not fail the start.
                 guard options.sentinel.advertised == nil else { throw error }
-                listener = try ClientListener(client.with(port: 0), loop: loop, log: log)
+                listener = try ClientListener(client.with(port: 0), loop: loop)
             }
         }
         // If clients reach the client port through address translation, they may not reach this port at all.

@@ -111,9 +111,9 @@ final class Server: @unchecked Sendable {
             applyLoop: loop)
         encryption =
             if let credentials, let tls = options.tls {
-                Encryption(credentials, tls, loop: loop, log: log)
+                Encryption(credentials, tls, loop: loop)
             } else { nil }
-        ports = try ClientPorts(options, loop: threads.acceptLoop, log: log)
+        ports = try ClientPorts(options, loop: threads.acceptLoop)
         addresses = MemberAddresses(
             id, peer: options.advertisedPeerAddress,
             client: options.advertisedClientAddress ?? options.advertised(ports.client.address),
@@ -139,7 +139,7 @@ final class Server: @unchecked Sendable {
             configuration.initialMembers = options.initialMembers
             configuration.inquiryAddresses = options.inquiryAddresses
             replicas = try ReplicaHost(
-                options, budget: budget, transport: transport, loop: loop, log: log)
+                options, budget: budget, transport: transport, loop: loop)
             configuration.scrubRate = replicas.scrubRate
             configuration.logRetentionBudget = replicas.retention
             configuration.clientTraffic = replicas.clientTraffic
