@@ -58,11 +58,7 @@ final class ReplicaHost: NodeServices, RestoreServices, RepairServices, @uncheck
         storedReplicas = try directories.recover()
         repairs = RepairFiles(in: options.dataDirectory, budget: budget)
         // The folder records that the first start had the option, in case that start is interrupted.
-        if options.sharding.groupCount > 1,
-            !["identity", "backup"].contains(where: {
-                Files.exists("\(options.dataDirectory)/\($0)")
-            })
-        {
+        if options.sharding.groupCount > 1, ServerOptions.isNew(options.dataDirectory) {
             try StoredMember.checkAccess(to: POSIXFileSystem(directory: options.dataDirectory))
             try directories.folder.create()
         }
@@ -77,11 +73,7 @@ final class ReplicaHost: NodeServices, RestoreServices, RepairServices, @uncheck
             )
         }
         // The node would bootstrap an empty cluster.
-        if restored.exist,
-            !["backup", "identity"].contains(where: {
-                Files.exists("\(options.dataDirectory)/\($0)")
-            })
-        {
+        if restored.exist, ServerOptions.isNew(options.dataDirectory) {
             throw RaftError(
                 .directoryUnusable,
                 "the restore into \(options.dataDirectory) was interrupted; run kvcli snapshot restore again"

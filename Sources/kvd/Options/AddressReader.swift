@@ -42,6 +42,11 @@ struct AddressReader {
         return text
     }
 
+    /// An address that others are given. The host is not looked up.
+    func advertised(_ setting: Setting) throws(OptionsError) -> String {
+        try hostAndPort(setting.value, in: setting)
+    }
+
     /// Reads `HOST:PORT,HOST:PORT,…`.
     func list(_ setting: Setting) throws(OptionsError) -> [String] {
         try setting.list().map { item throws(OptionsError) in try hostAndPort(item, in: setting) }

@@ -30,9 +30,9 @@ enum PathValue {
             guard let home, !home.isEmpty else {
                 throw refusal("starts with ~, but HOME is not set; write the full path")
             }
-            let rest = try resolve(
-                WrittenValue(text: String(path.dropFirst()), like: value), home: nil)
-            return home + rest
+            var rest: WrittenValue = value
+            rest.text.removeFirst()
+            return home + (try resolve(rest, home: nil))
         }
         let hasVariable =
             path.first == "$" || path.first == "%"
@@ -57,13 +57,5 @@ enum PathValue {
             )
         }
         return path
-    }
-}
-
-extension WrittenValue {
-    fileprivate init(text: String, like other: WrittenValue) {
-        self.text = text
-        isVerbatim = other.isVerbatim
-        isQuoted = other.isQuoted
     }
 }

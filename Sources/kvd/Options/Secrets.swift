@@ -63,7 +63,7 @@ struct Secrets {
     }
 
     private mutating func read(_ file: Setting) throws(OptionsError) -> [UInt8] {
-        let contents = try file.secretContents()
+        let contents = try file.fileContents()
         let secret = SecretFile(contents: contents)
         if !secret.irregularities.isEmpty {
             warnings.append(

@@ -23,14 +23,9 @@ struct SentinelOptions: Equatable {
     var givenAddress: SocketAddress? {
         if case .given(let address) = address { address } else { nil }
     }
-}
 
-extension SentinelOptions {
     init(_ settings: Settings, _ addresses: AddressReader) throws(OptionsError) {
-        self.init()
-        if let setting = settings["advertise-sentinel-address"] {
-            advertised = try addresses.hostAndPort(setting.value, in: setting)
-        }
+        advertised = try settings["advertise-sentinel-address"].map(addresses.advertised)
         guard let setting = settings["sentinel-address"] else { return }
         address = setting.value == "off" ? .off : .given(try addresses.listening(setting))
         if address == .off, advertised != nil {

@@ -27,7 +27,7 @@ struct ServerOptions: Equatable {
     var clientAddress: SocketAddress
     /// nil for port 8080 of this machine, or another one if that is taken.
     var httpAddress: SocketAddress?
-    var sentinel = SentinelOptions()
+    var sentinel: SentinelOptions
     var sharding = ShardingOptions()
     /// By which the member may be called by HTTP, besides addresses.
     var httpNames: [String]
@@ -51,7 +51,7 @@ struct ServerOptions: Equatable {
     /// The log size that triggers a snapshot; nil to adapt it to the data and the free disk space.
     var snapshotLogBytes: Int?
     var scrub: ScrubOptions
-    var unixSocket: UnixSocketOptions = UnixSocketOptions()
+    var unixSocket: UnixSocketOptions
     /// nil if only the free space limits the retained log.
     var retainedLogBytes: Int?
     var standby: StandbyOptions
@@ -122,20 +122,16 @@ struct ServerOptions: Equatable {
             advertisedPeerAddress = peerAddress.description
         }
         if let address = settings["advertise-peer-address"] {
-            advertisedPeerAddress = try addresses.hostAndPort(address.value, in: address)
+            advertisedPeerAddress = try addresses.advertised(address)
         } else if case .newcomer = role, peerAddress.isUnspecified || peerAddress.port == 0 {
             throw OptionsError(
                 "other members cannot connect to \(peerAddress); set --advertise-peer-address HOST:PORT"
             )
         }
-        if let address = settings["advertise-client-address"] {
-            advertisedClientAddress = try addresses.hostAndPort(address.value, in: address)
-        }
+        advertisedClientAddress = try settings["advertise-client-address"].map(addresses.advertised)
         // A proxy in front of the member may be the one that speaks TLS.
-        if let address = settings["advertise-http-address"] {
-            advertisedHTTPAddress = try AddressReader(hasTLS: true).hostAndPort(
-                address.value, in: address)
-        }
+        advertisedHTTPAddress =
+            try settings["advertise-http-address"].map(AddressReader(hasTLS: true).advertised)
         clientAddress =
             try settings["client-address"].map(addresses.listening) ?? .loopback(port: 6379)
         httpAddress = try settings["http-address"].map(addresses.listening)
@@ -185,7 +181,7 @@ struct ServerOptions: Equatable {
         warnings += ArchiveOptions.warnings(settings)
         scrub = try ScrubOptions(settings)
         unixSocket = try UnixSocketOptions(settings)
-        standby = try StandbyOptions(settings, tls: try TLSSettings(settings))
+        standby = try StandbyOptions(settings, tls: tls)
         clockJumpLimit = try settings["clock-jump-limit"]?.duration(in: 0...36_500, unit: "days")
         electionTimeout =
             try settings["election-timeout"]?.duration(in: 100...60_000, unit: "milliseconds")
@@ -200,6 +196,11 @@ struct ServerOptions: Equatable {
     /// The members to found a cluster with; none if it joins one.
     var initialMembers: [Peer] {
         if case .founder(_, let members) = role { members } else { [] }
+    }
+
+    /// True if no member has started in a data directory, and no backup has been restored into it.
+    static func isNew(_ directory: String) -> Bool {
+        !["identity", "backup"].contains { Files.exists("\(directory)/\($0)") }
     }
 
     /// What others are told of a port: where it listens at any address of the machine, that is the one by which the

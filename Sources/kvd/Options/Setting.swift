@@ -134,11 +134,11 @@ struct Setting: Equatable {
         return items.map { String($0.insideQuotes ?? $0) }
     }
 
-    /// The secret in the file that the value names.
-    func secretContents() throws(OptionsError) -> [UInt8] {
+    /// The bytes of the file that the value names. The default limit is that for secrets.
+    func fileContents(limit: Int = 64 << 10) throws(OptionsError) -> [UInt8] {
         let path = try text()
         do throws(SystemError) {
-            return try TextFile.bytes(at: path, limit: 64 << 10)
+            return try TextFile.bytes(at: path, limit: limit)
         } catch {
             throw self.error("\(error)")
         }

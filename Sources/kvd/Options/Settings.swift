@@ -87,12 +87,7 @@ struct Settings {
         try add(environment: environment, names: names)
         guard let config = given["config"] else { return }
         let path = try config.text()
-        let bytes: [UInt8]
-        do throws(SystemError) {
-            bytes = try TextFile.bytes(at: path, limit: Self.fileLimit)
-        } catch {
-            throw config.error("\(error)")
-        }
+        let bytes: [UInt8] = try config.fileContents(limit: Self.fileLimit)
         try add(
             file: TextFile.decode(bytes).text, path: path, names: names.filter { $0 != "config" })
     }

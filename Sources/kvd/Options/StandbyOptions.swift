@@ -18,7 +18,7 @@ struct StandbyOptions: Equatable {
 
     /// True if the directory's first start had `--standby-of`. An empty folder records that, in case that start is interrupted.
     func mayBecomeStandby(in directory: String) -> Bool {
-        let isNew: Bool = !["identity", "backup"].contains { Files.exists("\(directory)/\($0)") }
+        let isNew: Bool = ServerOptions.isNew(directory)
         // If this fails, so does the member's start.
         if isNew, !primary.isEmpty { try? Files.makeDurableDirectory(directory + "/standby") }
         return Files.exists(directory + "/standby")
@@ -28,7 +28,7 @@ struct StandbyOptions: Equatable {
         user = try settings["standby-user"]?.text() ?? "default"
         passwordFile = try settings["standby-password-file"]?.text()
         if let file = settings["standby-password-file"],
-            SecretFile(contents: try file.secretContents()).cleaned.isEmpty
+            SecretFile(contents: try file.fileContents()).cleaned.isEmpty
         {
             throw file.error("\(file.value) is empty; write the password into it")
         }

@@ -9,11 +9,8 @@ struct UnixSocketOptions: Equatable {
     var mode: UInt32 = 0o600
 
     static let names: [String] = ["unix-socket", "unix-socket-mode"]
-}
 
-extension UnixSocketOptions {
     init(_ settings: Settings) throws(OptionsError) {
-        self.init()
         if let setting = settings["unix-socket"] {
             let path: String = try setting.text()
             address = SocketAddress(path: path)

@@ -4,7 +4,7 @@ import SwiftRaftPlatform
 
 /// A value without the quotes, comment and white space that were written around it.
 struct WrittenValue {
-    let text: String
+    var text: String
     /// True if every character was meant as it is: the value came through a shell, or in single quotes.
     let isVerbatim: Bool
     /// True if quotes show where the value starts and ends.
