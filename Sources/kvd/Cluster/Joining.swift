@@ -24,7 +24,10 @@ enum Joining {
         if let stored = try StoredMember.read(from: files) {
             let others = contacts.filter { $0 != options.advertisedPeerAddress }
             try stored.checkCluster(at: others, for: files) {
-                options.inquire(at: $0, tls)?.member.cluster
+                // The timeout is short, so that a member that is down does not delay a start.
+                try? TCPInquiry.member(
+                    at: $0, secret: options.clusterSecret, tls: tls, timeoutMilliseconds: 300
+                ).member.cluster
             }
             return stored.member
         }
@@ -88,12 +91,12 @@ enum Joining {
                 description: "the member at \(contact) did not report its client address"
                     + (told.isEmpty ? "" : ": \(told)"))
         }
-        func ask(password: [UInt8]?) throws -> Value? {
+        func ask(password: [UInt8]?) throws -> Value {
             try MemberQuery.ask(
                 ["KV.MEMBER", "ADD", options.advertisedPeerAddress], at: client, tls: tls,
                 login: password.map { (options.joinUser, $0) }, timeoutMilliseconds: 4000)
         }
-        let reply: Value?
+        let reply: Value
         do {
             reply = try ask(password: options.password?.literal)
         } catch let error as MemberQuery.Failure
@@ -101,7 +104,7 @@ enum Joining {
         {
             reply = try ask(password: options.password?.cleaned)
         }
-        guard let parts = reply?.elements, parts.count == 3, case .bulk(let bytes) = parts[2] else {
+        guard let parts = reply.elements, parts.count == 3, case .bulk(let bytes) = parts[2] else {
             throw MemberQuery.Failure(
                 description: "\(client) sent an unexpected reply to KV.MEMBER ADD")
         }
@@ -132,14 +135,6 @@ private struct Ports {
 }
 
 extension ServerOptions {
-    /// As ``TCPInquiry``; nil if no answer comes at once, so that a member that is down does not delay a start.
-    fileprivate func inquire(
-        at address: String, _ tls: TLSContext?
-    ) -> (member: Introduction, contact: String)? {
-        try? TCPInquiry.member(
-            at: address, secret: clusterSecret, tls: tls, timeoutMilliseconds: 300)
-    }
-
     /// Where to check that the data directory is not a copy, besides the addresses of the known members.
     var inquiryAddresses: [String] {
         switch role {

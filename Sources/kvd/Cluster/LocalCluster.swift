@@ -152,7 +152,7 @@ extension LocalCluster: TurnTaker {
     /// Prints who is where, if one of the members leads.
     private func showTable() -> Bool {
         let roles = nodes.map { node in
-            MemberQuery.role(at: node.clientAddress, tls: tls) ?? "?"
+            MemberQuery.info("raft_role", at: node.clientAddress, tls: tls) ?? "?"
         }
         guard roles.contains("leader") else { return false }
         phase = .running

@@ -1,23 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import RESP
+import SwiftRaftAdmin
 import SwiftRaftPlatform
 
 /// Asks a member as a client. Blocks, for a few seconds at most.
 enum MemberQuery {
-    /// What `INFO raft` says the member's role is; nil if it does not answer.
-    static func role(at address: String, tls: TLSContext?) -> String? {
-        info("raft_role", at: address, tls: tls)
-    }
-
     /// A field of `INFO raft` or `INFO search`; nil if the member does not answer.
     static func info(_ field: String, at address: String, tls: TLSContext?) -> String? {
-        guard let text = try? ask(["INFO", "raft", "search"], at: address, tls: tls)?.text else {
-            return nil
-        }
-        let prefix: String = field + ":"
-        let line = text.split { $0.isNewline }.first { $0.hasPrefix(prefix) }
-        return line.map { String($0.dropFirst(prefix.count)) }
+        try? ask(["INFO", "raft", "search"], at: address, tls: tls).infoFields[field]
     }
 
     /// Why there is no answer.
@@ -35,7 +26,7 @@ enum MemberQuery {
         _ command: [String], at text: String, tls: TLSContext?,
         login: (user: String, password: [UInt8])? = nil,
         timeoutMilliseconds milliseconds: Int = 1000
-    ) throws -> Value? {
+    ) throws -> Value {
         let socket = try Socket.connected(
             to: try SocketAddress(parsing: text), at: text, tls, timeoutMilliseconds: milliseconds)
         defer { socket.close() }

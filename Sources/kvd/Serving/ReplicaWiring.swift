@@ -91,38 +91,31 @@ final class ReplicaWiring: @unchecked Sendable {
         backEnd.refreshStatus()
         for sick in new.degradedMembers where !old.degradedMembers.contains(sick) {
             write(
-                .warning,
-                LogRecord(
-                    "a member is degraded",
-                    [
-                        "member": nodeID(of: sick.member), "cause": sick.cause.name,
-                        "detail": sick.cause,
-                    ]))
+                .warning, "a member is degraded",
+                [
+                    "member": nodeID(of: sick.member), "cause": sick.cause.name,
+                    "detail": sick.cause,
+                ])
         }
         for sick in old.degradedMembers
         where !new.degradedMembers.contains(where: { $0.member == sick.member }) {
             write(
-                .info,
-                LogRecord(
-                    "a member no longer reports that it is degraded",
-                    ["member": nodeID(of: sick.member)]))
+                .info, "a member no longer reports that it is degraded",
+                ["member": nodeID(of: sick.member)])
         }
         for link in new.missingLinks where !old.missingLinks.contains(link) {
             write(
                 .warning,
-                LogRecord(
-                    "a link between two members is missing; check DNS, the firewall and the MTU",
-                    ["sender": nodeID(of: link.sender), "receiver": nodeID(of: link.receiver)]))
+                "a link between two members is missing; check DNS, the firewall and the MTU",
+                ["sender": nodeID(of: link.sender), "receiver": nodeID(of: link.receiver)])
         }
         if new.missingLinks.isEmpty, !old.missingLinks.isEmpty {
-            write(.info, LogRecord("no link between running members is missing"))
+            write(.info, "no link between running members is missing")
         }
         if let index = new.lostEntry, old.lostEntry == nil {
             write(
-                .error,
-                LogRecord(
-                    "the leader is missing committed entries",
-                    ["index": index, "detail": HealthSummary.lostEntryAdvice]))
+                .error, "the leader is missing committed entries",
+                ["index": index, "detail": HealthSummary.lostEntryAdvice])
         }
     }
 
@@ -130,13 +123,11 @@ final class ReplicaWiring: @unchecked Sendable {
         if let obstacle = new.obstacle {
             for name in new.blocked where old.obstacle != obstacle || !old.blocked.contains(name) {
                 write(
-                    .warning,
-                    LogRecord(
-                        "cannot build an index",
-                        [
-                            "name": String(decoding: name, as: UTF8.self),
-                            "cause": obstacle.rawValue, "detail": obstacle.advice,
-                        ]))
+                    .warning, "cannot build an index",
+                    [
+                        "name": String(decoding: name, as: UTF8.self),
+                        "cause": obstacle.rawValue, "detail": obstacle.advice,
+                    ])
             }
         } else if new.isRestoring != old.isRestoring {
             write(
@@ -145,17 +136,17 @@ final class ReplicaWiring: @unchecked Sendable {
                     ? LogRecord("building indexes", ["count": new.awaited.count])
                     : LogRecord("built the indexes"))
         } else if old.obstacle != nil {
-            write(.info, LogRecord("no index is blocked any more"))
+            write(.info, "no index is blocked any more")
         }
     }
 
     private func divertClients(_ isDiverting: Bool) {
         if isDiverting {
             backEnd.divertClients()
-            write(.warning, LogRecord("sending clients to other members: the disk has stalled"))
+            write(.warning, "sending clients to other members: the disk has stalled")
         } else {
             backEnd.endDiversion()
-            write(.info, LogRecord("serving clients again after a disk stall"))
+            write(.info, "serving clients again after a disk stall")
         }
         node.eventLoop.wake()
     }
@@ -171,6 +162,10 @@ final class ReplicaWiring: @unchecked Sendable {
     /// With many groups, only trouble is worth a line by default.
     private func writeRoutine(_ level: Log.Level, _ record: LogRecord) {
         write(level == .info && group != .directory ? .debug : level, record)
+    }
+
+    private func write(_ level: Log.Level, _ message: String, _ fields: LogRecord.Fields = [:]) {
+        write(level, LogRecord(message, fields))
     }
 
     private func write(_ level: Log.Level, _ record: LogRecord) {

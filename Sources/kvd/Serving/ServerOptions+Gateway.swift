@@ -47,9 +47,7 @@ extension ServerOptions {
         gateway.process.host = HostDescription(self, ports)
         gateway.process.residentBytes = { ProcessMemory.residentBytes }
         gateway.process.randomHexadecimal = { SystemRandom.hexadecimal(byteCount: $0) }
-        gateway.process.currentTime = {
-            MonotonicTime(nanoseconds: SystemClock.monotonicNanoseconds())
-        }
+        gateway.process.currentTime = gateway.process.services.currentTime
         gateway.process.clockJumpLimit =
             clockJumpLimit.map { Int64($0.nanoseconds / 1_000_000) } ?? .max
         gateway.region.hasArchive = archive != nil
