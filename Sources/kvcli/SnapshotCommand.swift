@@ -2,7 +2,6 @@
 
 import Raft
 import SwiftRaftJSON
-import SwiftRaftPlatform
 
 /// `kvcli snapshot …`: backups.
 enum SnapshotCommand: Equatable {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVArchive
-import SwiftRaftAdmin
 import SwiftRaftObjectStore
 import SwiftRaftPlatform
 

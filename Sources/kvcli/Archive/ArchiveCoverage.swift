@@ -2,7 +2,6 @@
 
 import KVArchive
 import SwiftRaftJSON
-import SwiftRaftPlatform
 
 /// The times that a history can restore, as `list`, `verify` and `prune` show them.
 struct ArchiveCoverage {

@@ -3,7 +3,6 @@
 import KVArchive
 import KVShipping
 import Raft
-import SwiftRaftAdmin
 import SwiftRaftJSON
 import SwiftRaftObjectStore
 import SwiftRaftPlatform

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import RESP
 import SwiftRaftJSON
 import SwiftRaftNumerics
 import SwiftRaftPlatform

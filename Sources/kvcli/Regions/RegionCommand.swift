@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVClient
-import Raft
 import SwiftRaftJSON
 import SwiftRaftPlatform
 import SwiftRaftTransfer
