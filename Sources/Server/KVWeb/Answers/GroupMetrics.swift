@@ -11,6 +11,8 @@ struct GroupMetrics {
 
     let sharding: ShardingReport
 
+    private var reports: [GroupReport] { sharding.replicas.map(\.report) }
+
     func write(to out: inout MetricsWriter) {
         writeMap(to: &out)
         writeConsensus(to: &out)
@@ -80,32 +82,25 @@ struct GroupMetrics {
     }
 
     private func writeData(to out: inout MetricsWriter) {
-        let reports: [GroupReport] = sharding.replicas.map(\.report)
-        func add(
-            _ kind: MetricsWriter.Kind, _ name: String, _ help: String,
-            _ value: (GroupReport) -> Int
-        ) {
-            out.add(kind, name, help, reports.map { Self.sample($0.group, value($0)) })
-        }
-        add(.gauge, "kv_group_keys", "Number of keys.") { $0.keyCount }
-        add(
+        out.add(.gauge, "kv_group_keys", "Number of keys.", samples { $0.keyCount })
+        out.add(
             .gauge, "kv_group_dataset_bytes",
-            "Size of the data as counted against max-memory, in bytes."
-        ) { $0.statistics.datasetBytes }
-        add(
+            "Size of the data as counted against max-memory, in bytes.",
+            samples { $0.statistics.datasetBytes })
+        out.add(
             .gauge, "kv_group_dataset_limit_bytes",
-            "The group's share of max-memory, in bytes; 0 if there is no limit."
-        ) { $0.datasetLimit ?? 0 }
-        add(.counter, "kv_group_writes_total", "Commands that this replica has proposed.") {
-            Int($0.writeTimes.count)
-        }
-        add(.counter, "kv_group_reads_total", "Reads that this replica has answered.") {
-            Int($0.readTimes.count)
-        }
-        add(
+            "The group's share of max-memory, in bytes; 0 if there is no limit.",
+            samples { $0.datasetLimit ?? 0 })
+        out.add(
+            .counter, "kv_group_writes_total", "Commands that this replica has proposed.",
+            samples { $0.writeTimes.count })
+        out.add(
+            .counter, "kv_group_reads_total", "Reads that this replica has answered.",
+            samples { $0.readTimes.count })
+        out.add(
             .counter, "kv_group_move_sent_bytes_total",
-            "Bytes that this replica has copied to other groups."
-        ) { $0.moves.sentBytes }
+            "Bytes that this replica has copied to other groups.",
+            samples { $0.moves.sentBytes })
         let completed: [Sample] = reports.map {
             Self.sample($0.group, $0.moves.completedCount, ("outcome", "completed"))
         }
@@ -119,46 +114,43 @@ struct GroupMetrics {
     }
 
     private func writeTransactions(to out: inout MetricsWriter) {
-        func add(
-            _ kind: MetricsWriter.Kind, _ name: String, _ help: String,
-            _ value: (TransactionStatistics) -> String
-        ) {
-            let samples: [Sample] = sharding.replicas.map {
-                ([("group", String($0.report.group))], value($0.report.transactions))
-            }
-            out.add(kind, name, help, samples)
-        }
-        add(
+        out.add(
             .gauge, "kv_group_open_transactions",
-            "Transactions across groups that are open in the group."
-        ) { String($0.openCount) }
-        add(
+            "Transactions across groups that are open in the group.",
+            samples { $0.transactions.openCount })
+        out.add(
             .gauge, "kv_group_oldest_transaction_age_seconds",
-            "Age of the oldest open transaction, or 0."
-        ) { String(Double($0.oldestMilliseconds) / 1000) }
-        add(.gauge, "kv_group_locked_keys", "Keys that open transactions have locked.") {
-            String($0.lockedKeyCount)
-        }
-        add(
+            "Age of the oldest open transaction, or 0.",
+            samples { Double($0.transactions.oldestMilliseconds) / 1000 })
+        out.add(
+            .gauge, "kv_group_locked_keys", "Keys that open transactions have locked.",
+            samples { $0.transactions.lockedKeyCount })
+        out.add(
             .gauge, "kv_group_lock_waiting_requests",
-            "Requests that wait for a lock at this replica."
-        ) { String($0.waitingCount) }
-        add(
+            "Requests that wait for a lock at this replica.",
+            samples { $0.transactions.waitingCount })
+        out.add(
             .counter, "kv_group_lock_waits_total",
-            "Requests that have waited for a lock at this replica."
-        ) { String($0.waitCount) }
-        add(.counter, "kv_group_lock_timeouts_total", "Lock waits that have timed out.") {
-            String($0.timeoutCount)
-        }
-        add(
+            "Requests that have waited for a lock at this replica.",
+            samples { $0.transactions.waitCount })
+        out.add(
+            .counter, "kv_group_lock_timeouts_total", "Lock waits that have timed out.",
+            samples { $0.transactions.timeoutCount })
+        out.add(
             .counter, "kv_group_resolved_transactions_total",
-            "Transactions that this replica has ended in place of their coordinator."
-        ) { String($0.resolvedCount) }
+            "Transactions that this replica has ended in place of their coordinator.",
+            samples { $0.transactions.resolvedCount })
+    }
+
+    /// One sample for each replica on the node.
+    private func samples(_ value: (GroupReport) -> some LosslessStringConvertible) -> [Sample] {
+        reports.map { Self.sample($0.group, value($0)) }
     }
 
     private static func sample(
-        _ group: GroupNumber, _ value: some BinaryInteger, _ labels: MetricsWriter.Label...
+        _ group: GroupNumber, _ value: some LosslessStringConvertible,
+        _ labels: MetricsWriter.Label...
     ) -> Sample {
-        ([("group", String(group))] + labels, String(value))
+        ([("group", String(group))] + labels, value.description)
     }
 }

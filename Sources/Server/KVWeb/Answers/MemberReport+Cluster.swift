@@ -69,20 +69,14 @@ extension MemberReport {
 
     /// What happened since the process began: two of them tell what happens.
     private var activity: JSON {
-        .object([
-            ("commands", .integer(gateway.commandsProcessed)),
-            ("errors", .integer(gateway.errorReplies)),
-            ("leaderChanges", .integer(leaderChanges)),
-            ("boundsNs", .array(DurationHistogram.bounds.map { .integer($0) })),
-            (
-                "writes",
-                .array(groupCounters.writeTimes.adding(writeTimes).counts.map { .integer($0) })
-            ),
-            (
-                "reads",
-                .array(groupCounters.readTimes.adding(readTimes).counts.map { .integer($0) })
-            ),
-        ])
+        [
+            "commands": .integer(gateway.commandsProcessed),
+            "errors": .integer(gateway.errorReplies),
+            "leaderChanges": .integer(leaderChanges),
+            "boundsNs": .array(DurationHistogram.bounds.map { .integer($0) }),
+            "writes": .array(allWriteTimes.counts.map { .integer($0) }),
+            "reads": .array(allReadTimes.counts.map { .integer($0) }),
+        ]
     }
 
     private func member(_ addresses: MemberAddresses) -> JSON {

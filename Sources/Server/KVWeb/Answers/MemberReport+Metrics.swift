@@ -173,12 +173,11 @@ extension MemberReport {
             .counter, "kv_writes_in_doubt_total", "Writes answered with INDOUBT (outcome unknown).",
             gateway.writesInDoubt)
         out.add(
-            "kv_write_duration_seconds",
-            "Latency of commands that go through the log.",
-            groupCounters.writeTimes.adding(writeTimes))
+            "kv_write_duration_seconds", "Latency of commands that go through the log.",
+            allWriteTimes)
         out.add(
             "kv_read_duration_seconds", "Latency of reads that do not go through the log.",
-            groupCounters.readTimes.adding(readTimes))
+            allReadTimes)
         for alias in ["kvstore_commands_total", "kvstore_operations_total"] {
             out.add(.counter, alias, "Alias of kv_commands_total.", commands)
         }

@@ -96,6 +96,10 @@ package struct MemberReport: Sendable {
     /// The size of the logs of all replicas on the node.
     var logBytes: Int { statuses.reduce(0) { $0 + $1.logBytes } }
 
+    /// The latencies of all replicas on the node.
+    var allWriteTimes: DurationTotals { groupCounters.writeTimes.adding(writeTimes) }
+    var allReadTimes: DurationTotals { groupCounters.readTimes.adding(readTimes) }
+
     /// The data of all replicas on the node.
     var data: KVStore.Statistics {
         var sum: KVStore.Statistics = store

@@ -81,14 +81,12 @@ package struct ShardingReport: Sendable {
     private var databaseMoves: [JSON] {
         table.map.owners.differences(from: table.map.goal).filter { $0.slots.database != 0 }.map {
             slots, source, target in
-            .object([
-                ("db", .integer(slots.database)), ("source", .integer(source)),
-                ("target", .integer(target)),
-                (
-                    "started",
-                    .bool(table.map.moves.contains { $0.slots == slots && $0.target == target })
-                ),
-            ])
+            [
+                "db": .integer(slots.database), "source": .integer(source),
+                "target": .integer(target),
+                "started": .bool(
+                    table.map.moves.contains { $0.slots == slots && $0.target == target }),
+            ]
         }
     }
 
@@ -150,9 +148,7 @@ package struct ShardingReport: Sendable {
     private static func move(_ slots: SlotRange, _ source: GroupNumber, _ target: GroupNumber)
         -> JSON
     {
-        .object([
-            ("slots", range(slots)), ("source", .integer(source)), ("target", .integer(target)),
-        ])
+        ["slots": range(slots), "source": .integer(source), "target": .integer(target)]
     }
 
     private static func range(_ slots: SlotRange) -> JSON {
