@@ -53,12 +53,37 @@ package struct WebError: Error, Equatable {
         isDoubtful = code == "INDOUBT" || code == "REPLYGONE"
     }
 
-    static let keyNotFound = WebError(.notFound, "NOTFOUND", "key not found")
-    static let elementNotFound = WebError(.notFound, "NOTFOUND", "element not found")
+    static let keyNotFound: WebError = .notFound("key not found")
+    static let elementNotFound: WebError = .notFound("element not found")
     static let revisionChanged = WebError(
         .conflict, "CHANGED", "the key's revision does not match if-revision; read the key again")
-    static let unexpectedBody = WebError(
-        .badRequest, "BADREQUEST", "only a request that stores a value can have a body")
+    static let unexpectedBody: WebError = .badRequest(
+        "only a request that stores a value can have a body")
+
+    static func badRequest(_ message: String) -> WebError {
+        WebError(.badRequest, "BADREQUEST", message)
+    }
+
+    static func notFound(_ message: String) -> WebError { WebError(.notFound, "NOTFOUND", message) }
+
+    static func noSuchPath(_ path: String) -> WebError { notFound("no such path: \(path)") }
+
+    /// A parameter that is not understood may be a condition: it must not be passed over.
+    static func unknownParameter(_ name: String) -> WebError {
+        badRequest("unknown query parameter '\(name)'")
+    }
+
+    static func missingParameter(_ name: String) -> WebError {
+        badRequest("missing query parameter '\(name)'")
+    }
+
+    static func invalid(_ name: String, _ text: String, expected: String) -> WebError {
+        badRequest("invalid \(name) '\(text)': expected \(expected)")
+    }
+
+    static func invalidCursor(_ text: String) -> WebError {
+        invalid("after", text, expected: "the 'next' field of the previous page")
+    }
 
     /// The connection to the store ended before an outcome was known.
     static func lost(isWrite: Bool) -> WebError {

@@ -2,7 +2,6 @@
 
 package import KVControl
 internal import KVGateway
-internal import KVStateMachine
 internal import Raft
 internal import SwiftRaftHTTP
 internal import SwiftRaftJSON
@@ -30,7 +29,7 @@ extension WebSession {
 
     private mutating func tell(_ verdict: StopVerdict) {
         guard verdict.answer != .unknownMember else {
-            return fail(WebError(.notFound, "NOTFOUND", verdict.reason))
+            return fail(.notFound(verdict.reason))
         }
         let body: JSON = [
             "id": .integer(verdict.node.rawValue), "canStop": .bool(verdict.answer == .yes),

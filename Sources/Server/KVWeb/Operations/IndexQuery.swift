@@ -36,12 +36,7 @@ enum IndexQuery: WebOperation {
             let items: [StoreReply] = Array(reply.elements.dropFirst())
             let results: [(StoreReply, StoreReply)] =
                 hasFields ? StoreReply.list(items).pairs : items.map { ($0, .null) }
-            let keys: [JSON] = results.map { key, fields in
-                [
-                    "key": key.json,
-                    "fields": .array(fields.pairs.map { ["field": $0.json, "value": $1.json] }),
-                ]
-            }
+            let keys: [JSON] = results.map { ["key": $0.json, "fields": $1.fieldsJSON] }
             return .respond(["total": reply[0].json, "keys": .array(keys)])
         }
     }

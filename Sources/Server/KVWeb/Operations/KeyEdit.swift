@@ -57,11 +57,11 @@ struct KeyEdit: WebOperation {
         let number: Int64 = result.integer ?? result[0].integer ?? 0
         switch reply {
         case .ignored: break
-        case .found(let message): if number < 1 { throw WebError(.notFound, "NOTFOUND", message) }
+        case .found(let message): if number < 1 { throw .notFound(message) }
         case .added:
             if number < 1 { throw WebError(.conflict, "EXISTS", "the element already exists") }
         case .written(let message):
-            if case .null = result { throw WebError(.notFound, "NOTFOUND", message) }
+            if case .null = result { throw .notFound(message) }
         case .entryID: return .respond(["id": result.json])
         }
         return .respond(nil)
@@ -72,7 +72,7 @@ struct KeyEdit: WebOperation {
         for reply in replies {
             if reply.error == "ERR no such key" { throw .keyNotFound }
             if reply.error == "ERR index out of range" {
-                throw WebError(.notFound, "NOTFOUND", "the list has no element at this index")
+                throw .notFound("the list has no element at this index")
             }
             if reply.error?.hasPrefix("BUSYGROUP") == true {
                 throw WebError(.conflict, "EXISTS", "the consumer group already exists")

@@ -51,7 +51,7 @@ struct KeyInspection: WebOperation {
 
     private func pageCommands(for type: KeyType) throws(WebError) -> [StoreCommand] {
         if let after, type != .stream, UInt64(after).map({ $0 < 1 << 62 }) != true {
-            throw QueryParameters.invalidCursor(after)
+            throw .invalidCursor(after)
         }
         let last: Int = offset &+ limit &- 1
         return switch type {
@@ -145,10 +145,7 @@ struct KeyInspection: WebOperation {
     }
 
     private static func entry(_ entry: StoreReply) -> JSON {
-        [
-            "id": entry[0].json,
-            "fields": .array(entry[1].pairs.map { ["field": $0.json, "value": $1.json] }),
-        ]
+        ["id": entry[0].json, "fields": entry[1].fieldsJSON]
     }
 
     private static func group(_ group: StoreReply) -> JSON {

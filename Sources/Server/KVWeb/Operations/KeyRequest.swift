@@ -25,7 +25,7 @@ struct KeyRequest {
         _ part: String, _ head: HTTPRequestHead, _ query: QueryParameters
     ) throws(WebError) -> WebRoute {
         guard let allowed = methods[part] else {
-            throw WebError(.notFound, "NOTFOUND", "no such path: /v1/key\(part)")
+            throw .noSuchPath("/v1/key\(part)")
         }
         try WebRoute.allow(allowed, head.method)
         var query: QueryParameters = query
@@ -37,22 +37,22 @@ struct KeyRequest {
 
     private mutating func read(_ part: String) throws(WebError) -> WebRoute {
         let isStale: Bool = try query.isStale()
-        let route: WebRoute
-        switch part {
-        case "/string": route = .read(key: key, isStale: isStale)
-        case "/hash":
-            let command = StoreCommand("HGET", key, try query.required("field"))
-            route = .read(key: key, isStale: isStale, element: command)
-        case "/list":
-            let command = StoreCommand("LINDEX", key, try index())
-            route = .read(key: key, isStale: isStale, element: command)
-        case "/json":
-            let command = StoreCommand("JSON.GET", key, try jsonPath() ?? Array(".".utf8))
-            route = .read(key: key, isStale: isStale, element: command)
-        default: route = .query(try KeyInspection(key: key, &query), isStale: isStale)
-        }
+        let route: WebRoute =
+            part.isEmpty
+            ? .query(try KeyInspection(key: key, &query), isStale: isStale)
+            : .read(key: key, isStale: isStale, element: try elementRead(part))
         try query.finish()
         return route
+    }
+
+    /// The command that reads one element; nil for a string, which is read as a whole.
+    private mutating func elementRead(_ part: String) throws(WebError) -> StoreCommand? {
+        switch part {
+        case "/hash": StoreCommand("HGET", key, try query.required("field"))
+        case "/list": StoreCommand("LINDEX", key, try index())
+        case "/json": StoreCommand("JSON.GET", key, try jsonPath() ?? Array(".".utf8))
+        default: nil
+        }
     }
 
     private mutating func edit(_ part: String) throws(WebError) -> KeyEdit {
@@ -61,12 +61,11 @@ struct KeyRequest {
             head.method == .post
             || head.method == .put && ["/hash", "/set", "/zset", "/json"].contains(part)
         let ttl: Int? = mayCreateKey ? try query.integer("ttl", in: Self.ttlRange) : nil
-        edit.change = try WebRoute.change(of: key, head, query.remaining)
+        edit.change = try WebRoute.change(of: key, head, query)
         if let ttl {
             // Otherwise the TTL would also be set on an existing key for which the write fails.
             guard edit.change.revision == "0" else {
-                throw QueryParameters.refusal(
-                    "ttl is for a new key: add if-revision=0, or use PUT /v1/key/ttl")
+                throw .badRequest("ttl is for a new key: add if-revision=0, or use PUT /v1/key/ttl")
             }
             edit.followUps.append(StoreCommand("EXPIRE", key, ttl))
         }
@@ -109,7 +108,7 @@ struct KeyRequest {
             return KeyEdit(command: StoreCommand("XGROUP", "CREATE", key, group, id))
         default:
             guard let ttl = try query.integer("ttl", in: Self.ttlRange) else {
-                throw QueryParameters.missing("ttl")
+                throw .missingParameter("ttl")
             }
             guard let field = try query.bytes("field") else {
                 return Self.finding("key not found", StoreCommand("EXPIRE", key, ttl))
@@ -134,14 +133,14 @@ struct KeyRequest {
     private mutating func entryWrite() throws(WebError) -> KeyEdit {
         let (fields, values) = (query.all("field"), query.all("value"))
         guard let last = fields.last, values.count == fields.count - 1 else {
-            throw QueryParameters.refusal(
+            throw .badRequest(
                 "give at least one field, and a value for each field but the last, whose value is the body"
             )
         }
         let id: String = try query.text("id") ?? "*"
         // XADD would take any other word for an option, such as MAXLEN.
         guard !id.isEmpty, id.utf8.allSatisfy({ "0123456789-*".utf8.contains($0) }) else {
-            throw QueryParameters.invalid("id", id, expected: "an entry ID such as 1700000000000-0")
+            throw .invalid("id", id, expected: "an entry ID such as 1700000000000-0")
         }
         var command = StoreCommand("XADD", key, id)
         for (field, value) in zip(fields, values) { command.append(field, value) }
@@ -156,7 +155,7 @@ struct KeyRequest {
         case "/zset": return try removal(of: "member", by: StoreCommand("ZREM", key))
         case "/stream": return try removal(of: "id", by: StoreCommand("XDEL", key))
         case "/json":
-            guard let path = try jsonPath() else { throw QueryParameters.missing("path") }
+            guard let path = try jsonPath() else { throw .missingParameter("path") }
             return Self.finding("path not found", StoreCommand("JSON.DEL", key, path))
         case "/group": return try removal(of: "group", by: StoreCommand("XGROUP", "DESTROY", key))
         case "/list":
@@ -194,14 +193,14 @@ struct KeyRequest {
     private mutating func jsonPath() throws(WebError) -> [UInt8]? {
         guard let path = try query.bytes("path") else { return nil }
         guard path.first == UInt8(ascii: "$") else {
-            throw QueryParameters.refusal("path must be a JSONPath, which starts with $")
+            throw .badRequest("path must be a JSONPath, which starts with $")
         }
         return path
     }
 
     private mutating func index() throws(WebError) -> Int {
         guard let index = try query.integer("index", in: Self.indexRange) else {
-            throw QueryParameters.missing("index")
+            throw .missingParameter("index")
         }
         return index
     }
@@ -211,7 +210,7 @@ struct KeyRequest {
         guard let text = try query.text(name) else { return [] }
         if text == "keep" { return ["KEEPTTL"] }
         guard let seconds = Int(text), Self.ttlRange.contains(seconds) else {
-            throw QueryParameters.invalid(
+            throw .invalid(
                 name, text, expected: "keep, or 1 to \(Self.ttlRange.upperBound) seconds")
         }
         return ["EX", String(seconds)]

@@ -60,9 +60,7 @@ struct KeySummaries: WebOperation {
             existing.append(summary)
         }
         summaries = existing
-        return summaries.compactMap { summary in
-            summary.type.map { $0.sizeCommand(for: summary.key.bytes) }
-        }
+        return summaries.compactMap { $0.type?.sizeCommand(for: $0.key.bytes) }
     }
 
     private mutating func takeSizes(_ replies: [StoreReply]) throws(WebError) {

@@ -26,8 +26,7 @@ struct MemberQuery: WebOperation {
         default:
             let text = String(path.dropFirst("/v1/clients/".count))
             guard let id = Int(text), id > 0 else {
-                throw QueryParameters.invalid(
-                    "client id", text, expected: "an id from GET /v1/clients")
+                throw .invalid("client id", text, expected: "an id from GET /v1/clients")
             }
             subject = .disconnect(client: id)
         }
@@ -59,8 +58,7 @@ struct MemberQuery: WebOperation {
         case .clients: return .respond(Self.clientList(reply))
         case .disconnect(let id):
             guard reply.integer != 0 else {
-                throw WebError(
-                    .notFound, "NOTFOUND", "the member has no other client with the id \(id)")
+                throw .notFound("the member has no other client with the id \(id)")
             }
             return .respond(nil)
         }

@@ -1,12 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import KVStateMachine
 internal import SwiftRaftHTTP
 
 /// The parameters of a request that its route has not used yet.
 struct QueryParameters {
     private(set) var remaining: [(name: String, value: [UInt8])]
 
-    init(_ parameters: [(name: String, value: [UInt8])]) { remaining = parameters }
+    init(_ target: HTTPTarget) throws(WebError) {
+        guard let parameters = target.parameters else {
+            throw .badRequest("invalid percent-encoding in the query")
+        }
+        remaining = parameters
+    }
 
     /// Removes a parameter that may be repeated, and returns its values in order.
     mutating func all(_ name: String) -> [[UInt8]] {
@@ -16,12 +22,12 @@ struct QueryParameters {
 
     mutating func bytes(_ name: String) throws(WebError) -> [UInt8]? {
         let values: [[UInt8]] = all(name)
-        guard values.count <= 1 else { throw Self.refusal("repeated query parameter '\(name)'") }
+        guard values.count <= 1 else { throw .badRequest("repeated query parameter '\(name)'") }
         return values.first
     }
 
     mutating func required(_ name: String) throws(WebError) -> [UInt8] {
-        guard let value = try bytes(name) else { throw Self.missing(name) }
+        guard let value = try bytes(name) else { throw .missingParameter(name) }
         return value
     }
 
@@ -32,7 +38,7 @@ struct QueryParameters {
     mutating func integer(_ name: String, in range: ClosedRange<Int>) throws(WebError) -> Int? {
         guard let text = try text(name) else { return nil }
         guard let number = Int(text), range.contains(number) else {
-            throw Self.invalid(name, text, expected: "\(range.lowerBound) to \(range.upperBound)")
+            throw .invalid(name, text, expected: "\(range.lowerBound) to \(range.upperBound)")
         }
         return number
     }
@@ -40,17 +46,28 @@ struct QueryParameters {
     mutating func choice(_ name: String, of choices: [String]) throws(WebError) -> String? {
         guard let text = try text(name) else { return nil }
         guard choices.contains(text) else {
-            throw Self.invalid(name, text, expected: choices.joined(separator: " or "))
+            throw .invalid(name, text, expected: choices.joined(separator: " or "))
         }
         return text
     }
 
     mutating func flag(_ name: String) throws(WebError) -> Bool {
         guard let text = try text(name) else { return false }
-        guard ["", "1", "true"].contains(text) else {
-            throw Self.refusal("invalid \(name) '\(text)': write ?\(name), or leave it out")
-        }
+        try Self.checkFlag(name, text)
         return true
+    }
+
+    /// Refuses a value that does not turn a flag on.
+    static func checkFlag(_ name: String, _ text: String) throws(WebError) {
+        guard ["", "1", "true"].contains(text) else {
+            throw .badRequest("invalid \(name) '\(text)': write ?\(name), or leave it out")
+        }
+    }
+
+    /// Removes `db`, and returns its value or 0.
+    mutating func database() throws(WebError) -> Int {
+        guard !remaining.isEmpty else { return 0 }
+        return try integer("db", in: 0...KVStore.databaseCount - 1) ?? 0
     }
 
     /// Removes `consistency`, and returns whether it asks for a stale read.
@@ -60,20 +77,6 @@ struct QueryParameters {
 
     /// Refuses the request if a parameter is left, because that parameter may be a condition.
     func finish() throws(WebError) {
-        if let name = remaining.first?.name { throw WebRoute.unknown(name) }
-    }
-
-    static func missing(_ name: String) -> WebError { refusal("missing query parameter '\(name)'") }
-
-    static func invalid(_ name: String, _ text: String, expected: String) -> WebError {
-        refusal("invalid \(name) '\(text)': expected \(expected)")
-    }
-
-    static func invalidCursor(_ text: String) -> WebError {
-        invalid("after", text, expected: "the 'next' field of the previous page")
-    }
-
-    static func refusal(_ message: String) -> WebError {
-        WebError(.badRequest, "BADREQUEST", message)
+        if let name = remaining.first?.name { throw .unknownParameter(name) }
     }
 }

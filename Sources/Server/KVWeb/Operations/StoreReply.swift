@@ -32,6 +32,9 @@ enum StoreReply {
     /// A string or an integer as JSON; null for any other reply.
     var json: JSON { string?.json ?? .integer(integer) }
 
+    /// A list of alternating fields and values as JSON.
+    var fieldsJSON: JSON { .array(pairs.map { ["field": $0.json, "value": $1.json] }) }
+
     /// A reply of `PTTL` or `HPTTL` in seconds; null if there is no TTL.
     var ttl: JSON {
         guard let milliseconds = integer, milliseconds >= 0 else { return .null }

@@ -7,11 +7,11 @@ enum Preconditions {
     /// Refuses a write with a header that limits what it may change, because the write would ignore that header.
     static func check(write head: HTTPRequestHead) throws(WebError) {
         guard head["if-match"] == nil, head["if-none-match"] == nil else {
-            throw QueryParameters.refusal(
+            throw .badRequest(
                 "If-Match and If-None-Match are not supported; use ?if-revision=REVISION or ?nx")
         }
         guard head["content-range"] == nil else {
-            throw QueryParameters.refusal("Content-Range is not supported; send the whole value")
+            throw .badRequest("Content-Range is not supported; send the whole value")
         }
     }
 

@@ -24,9 +24,6 @@ final class WebExchange {
     /// How far a backup has come.
     var backup: BackupProgress?
 
-    /// What came of a change, so far.
-    var outcome = ChangeOutcome()
-
     /// The operation that computes the response to an edit or a query.
     var run: OperationRun?
 
@@ -58,7 +55,6 @@ final class WebExchange {
         case condition
         case stored
         case removed
-        case outcome
     }
 
     /// The longest value whose length is not said before: as much as may be held for any connection.

@@ -6,24 +6,21 @@ internal import SwiftRaftHTTP
 // Requests about keys.
 extension WebRoute {
     /// The command that finds a page of keys.
-    static func scan(
-        _ query: [(name: String, value: [UInt8])]
-    ) throws(WebError) -> StoreCommand {
+    static func scan(_ query: QueryParameters) throws(WebError) -> StoreCommand {
         var (prefix, limit, after): ([UInt8], Int, String) = ([], 100, "0")
-        for (name, value) in query {
+        for (name, value) in query.remaining {
             let text = String(decoding: value, as: UTF8.self)
             switch name {
             case "prefix": prefix = value
             case "limit":
                 guard let number = Int(text), (1...1000).contains(number) else {
-                    throw WebError(
-                        .badRequest, "BADREQUEST", "invalid limit '\(text)': expected 1 to 1000")
+                    throw .invalid("limit", text, expected: "1 to 1000")
                 }
                 limit = number
             case "after":
-                guard let cursor = UInt64(text) else { throw QueryParameters.invalidCursor(text) }
+                guard let cursor = UInt64(text) else { throw .invalidCursor(text) }
                 after = String(cursor)
-            default: throw unknown(name)
+            default: throw .unknownParameter(name)
             }
         }
         let pattern: [UInt8] =
@@ -34,20 +31,17 @@ extension WebRoute {
     }
 
     static func key(
-        _ key: [UInt8], _ head: HTTPRequestHead, _ query: [(name: String, value: [UInt8])]
+        _ key: [UInt8], _ head: HTTPRequestHead, _ query: QueryParameters
     ) throws(WebError) -> WebRoute {
         switch head.method {
         case .get, .head:
             var isStale = false
-            for (name, value) in query {
-                guard name == "consistency" else { throw unknown(name) }
+            for (name, value) in query.remaining {
+                guard name == "consistency" else { throw .unknownParameter(name) }
                 switch String(decoding: value, as: UTF8.self) {
                 case "linearizable": isStale = false
                 case "stale": isStale = true
-                default:
-                    throw WebError(
-                        .badRequest, "BADREQUEST",
-                        "invalid consistency: expected linearizable or stale")
+                default: throw .badRequest("invalid consistency: expected linearizable or stale")
                 }
             }
             return .read(key: key, isStale: isStale)
@@ -59,45 +53,37 @@ extension WebRoute {
 
     /// - Parameter options: The parameters that are allowed besides a condition.
     static func change(
-        of key: [UInt8], _ head: HTTPRequestHead, _ query: [(name: String, value: [UInt8])],
-        options: [String] = []
+        of key: [UInt8], _ head: HTTPRequestHead, _ query: QueryParameters, options: [String] = []
     ) throws(WebError) -> KeyChange {
         var change = KeyChange(key: key)
         if let token = head["idempotency-key"] {
             guard CommandToken.lengths.contains(token.count) else {
-                throw WebError(.badRequest, "BADREQUEST", "Idempotency-Key must have 1 to 64 bytes")
+                throw .badRequest("Idempotency-Key must have 1 to 64 bytes")
             }
             change.token = Array(token)
         }
-        for (name, value) in query {
+        for (name, value) in query.remaining {
             let text = String(decoding: value, as: UTF8.self)
             switch name {
             case "if-revision":
                 guard let revision = Int64(text), revision >= 0 else {
-                    throw WebError(
-                        .badRequest, "BADREQUEST",
-                        "invalid if-revision '\(text)': expected an X-KV-Revision value, or 0 for a missing key"
-                    )
+                    throw .invalid(
+                        "if-revision", text,
+                        expected: "an X-KV-Revision value, or 0 for a missing key")
                 }
                 guard change.revision == nil || change.revision == String(revision) else {
-                    throw QueryParameters.refusal("repeated query parameter 'if-revision'")
+                    throw .badRequest("repeated query parameter 'if-revision'")
                 }
                 change.revision = String(revision)
             case "nx" where options.contains(name):
-                guard ["", "1", "true"].contains(text) else {
-                    throw WebError(
-                        .badRequest, "BADREQUEST",
-                        "invalid nx '\(text)': write ?nx, or leave it out")
-                }
+                try QueryParameters.checkFlag(name, text)
                 change.isNew = true
             case "ttl" where options.contains(name):
                 guard let seconds = Int64(text), seconds > 0 else {
-                    throw WebError(
-                        .badRequest, "BADREQUEST",
-                        "invalid ttl '\(text)': expected a whole number of seconds, at least 1")
+                    throw .invalid("ttl", text, expected: "a whole number of seconds, at least 1")
                 }
                 change.ttl = String(seconds)
-            default: throw unknown(name)
+            default: throw .unknownParameter(name)
             }
         }
         return change

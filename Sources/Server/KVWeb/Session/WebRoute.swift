@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVStateMachine
 public import Raft
 internal import SwiftRaftHTTP
 
@@ -33,15 +32,13 @@ enum WebRoute {
     /// Some of the keys with a prefix.
     case list(scan: StoreCommand)
     /// The changes of keys with a prefix, as `KV.WATCH` takes it.
-    case events([[UInt8]], WebSocketHandshake?)
+    case events(StoreCommand, WebSocketHandshake?)
     case write(KeyChange)
     case delete(KeyChange)
     /// A write to a key of any type.
     case edit(KeyEdit)
     /// Any other request whose response is computed from the replies to commands.
     case query(any WebOperation, isStale: Bool = false)
-    /// Another member, or one less, or another leader: the command that says so.
-    case change([String])
     /// What may be asked for from other pages of the cluster.
     case options(allowedMethods: String?)
 
@@ -63,14 +60,11 @@ enum WebRoute {
 
     private init(resourceOf head: HTTPRequestHead, database: inout Int?) throws(WebError) {
         let target = head.target
-        guard var query = target.parameters else {
-            throw WebError(.badRequest, "BADREQUEST", "invalid percent-encoding in the query")
-        }
+        var query: QueryParameters = try QueryParameters(target)
         if target.path.starts(with: Self.keyPrefix.utf8) {
-            database = try Self.takeDatabase(from: &query)
+            database = try query.database()
             guard let key = target.path(after: Self.keyPrefix), !key.isEmpty else {
-                throw WebError(
-                    .badRequest, "BADREQUEST", "the key is empty or has invalid percent-encoding")
+                throw .badRequest("the key is empty or has invalid percent-encoding")
             }
             self = try Self.key(key, head, query)
             return
@@ -82,7 +76,7 @@ enum WebRoute {
             switch path {
             case "/livez": self = .liveness
             case "/readyz":
-                self = .question(.readiness(verbose: query.contains { $0.name == "verbose" }))
+                self = .question(.readiness(verbose: !query.all("verbose").isEmpty))
             case "/metrics": self = .question(.metrics)
             case "/v1/cluster": self = .question(.cluster)
             case "/v1/groups": self = .question(.groups)
@@ -90,59 +84,45 @@ enum WebRoute {
                 self = .question(.snapshot)
                 try Self.allow([.get], head.method)
             case "/v1/kv":
-                database = try Self.takeDatabase(from: &query)
+                database = try query.database()
                 self = .list(scan: try Self.scan(query))
             case "/v1/keys":
-                database = try Self.takeDatabase(from: &query)
-                var parameters = QueryParameters(query)
-                let isStale: Bool = try parameters.isStale()
-                let summaries = KeySummaries(scan: try Self.scan(parameters.remaining))
-                self = .query(summaries, isStale: isStale)
+                database = try query.database()
+                let isStale: Bool = try query.isStale()
+                self = .query(KeySummaries(scan: try Self.scan(query)), isStale: isStale)
             case _ where path == "/v1/key" || path.hasPrefix("/v1/key/"):
-                database = try Self.takeDatabase(from: &query)
-                self = try KeyRequest.route(String(path.dropFirst(7)), head, QueryParameters(query))
+                database = try query.database()
+                self = try KeyRequest.route(String(path.dropFirst(7)), head, query)
                 return
             case "/v1/indexes":
                 database = 0
-                try QueryParameters(query).finish()
+                try query.finish()
                 self = .query(IndexQuery.list)
             case "/v1/search":
                 database = 0
-                var parameters = QueryParameters(query)
-                let isStale: Bool = try parameters.isStale()
-                self = .query(try IndexQuery(search: &parameters), isStale: isStale)
-                try parameters.finish()
+                let isStale: Bool = try query.isStale()
+                self = .query(try IndexQuery(search: &query), isStale: isStale)
+                try query.finish()
             case "/v1/slowlog", "/v1/clients",
                 _ where path.hasPrefix("/v1/clients/"):
-                self = .query(try MemberQuery(path, head.method, QueryParameters(query)))
+                self = .query(try MemberQuery(path, head.method, query))
                 return
             case "/v1/events":
-                database = try Self.takeDatabase(from: &query)
+                database = try query.database()
                 self = try Self.events(query, head)
                 try Self.allow([.get], head.method)
             case _ where path.hasPrefix("/v1/cluster/"):
                 if let question = try Self.question(about: path.dropFirst(12)) {
-                    try QueryParameters(query).finish()
+                    try query.finish()
                     self = .question(question)
                     break
                 }
                 self = try Self.change(String(path.dropFirst(12)), head.method, query)
                 return
-            default:
-                throw WebError(.notFound, "NOTFOUND", "no such path: \(path)")
+            default: throw .noSuchPath(path)
             }
         }
         try Self.allow([.get, .head], head.method)
-    }
-
-    /// Removes the parameter `db`, and returns its value or 0.
-    private static func takeDatabase(
-        from query: inout [(name: String, value: [UInt8])]
-    ) throws(WebError) -> Int {
-        guard !query.isEmpty else { return 0 }
-        var parameters = QueryParameters(query)
-        defer { query = parameters.remaining }
-        return try parameters.integer("db", in: 0...KVStore.databaseCount - 1) ?? 0
     }
 
     /// `members/ID/can-stop` and `members/ID/status`; nil for any other path.
@@ -152,7 +132,7 @@ enum WebRoute {
         else { return nil }
         if words[1] == "self" { return words[2] == "status" ? .cluster : .canStop(nil) }
         guard let id = UInt64(words[1]).flatMap({ MemberID($0) }) else {
-            throw QueryParameters.invalid(
+            throw .invalid(
                 "member id", String(words[1]), expected: "a number from 1 to 65535, or self")
         }
         return words[2] == "status" ? .report(of: id) : .canStop(id)
@@ -160,20 +140,19 @@ enum WebRoute {
 
     /// `POST members?address=H:P[&learner]`, `POST members/ID/promote` and `…/demote`, `DELETE members/ID`, `POST transfer-leadership[?to=ID]`
     private static func change(
-        _ path: String, _ method: HTTPMethod, _ query: [(name: String, value: [UInt8])]
+        _ path: String, _ method: HTTPMethod, _ query: QueryParameters
     ) throws(WebError) -> WebRoute {
         var parameters = Dictionary(
-            query.map { ($0.name, String(decoding: $0.value, as: UTF8.self)) }
+            query.remaining.map { ($0.name, String(decoding: $0.value, as: UTF8.self)) }
         ) { first, _ in first }
-        var command: [String]
+        var command: StoreCommand
         if path == "members" {
             try allow([.post], method)
             guard let address = parameters.removeValue(forKey: "address") else {
-                throw WebError(
-                    .badRequest, "BADREQUEST",
+                throw .badRequest(
                     "missing parameter: give the new member's peer address as ?address=HOST:PORT")
             }
-            command = ["KV.MEMBER", "ADD", address]
+            command = StoreCommand("KV.MEMBER", "ADD", address)
             if parameters.removeValue(forKey: "learner") != nil { command.append("LEARNER") }
         } else if path.hasPrefix("members/") {
             let words = path.dropFirst(8).split(separator: "/", omittingEmptySubsequences: false)
@@ -181,41 +160,36 @@ enum WebRoute {
             switch action {
             case "promote", "demote": try allow([.post], method)
             case "" where words.count == 1: try allow([.delete], method)
-            default:
-                throw WebError(.notFound, "NOTFOUND", "no such path: /v1/cluster/\(path)")
+            default: throw .noSuchPath("/v1/cluster/\(path)")
             }
-            command = ["KV.MEMBER", action.isEmpty ? "REMOVE" : action, String(words[0])]
+            command = StoreCommand(
+                "KV.MEMBER", action.isEmpty ? "REMOVE" : action, String(words[0]))
         } else if path == "transfer-leadership" {
             try allow([.post], method)
-            command = ["KV.MOVELEADER"]
+            command = StoreCommand("KV.MOVELEADER")
             if let successor = parameters.removeValue(forKey: "to") { command.append(successor) }
         } else {
-            throw WebError(.notFound, "NOTFOUND", "no such path: /v1/cluster/\(path)")
+            throw .noSuchPath("/v1/cluster/\(path)")
         }
-        if let name = parameters.keys.min() { throw unknown(name) }
-        return .change(command)
+        if let name = parameters.keys.min() { throw .unknownParameter(name) }
+        return .query(ClusterChange(command: command))
     }
 
     /// - Parameter head: A browser that has lost its connection says there what it has got last.
     private static func events(
-        _ query: [(name: String, value: [UInt8])], _ head: HTTPRequestHead
+        _ query: QueryParameters, _ head: HTTPRequestHead
     ) throws(WebError) -> WebRoute {
-        var words = [Array("KV.WATCH".utf8)]
+        var watch = StoreCommand("KV.WATCH")
         var since = head["last-event-id"].map { Array($0) }
-        for (name, value) in query {
+        for (name, value) in query.remaining {
             switch name {
-            case "prefix": words += [Array("PREFIX".utf8), value]
+            case "prefix": watch.append("PREFIX", value)
             case "since": since = since ?? value
-            default: throw unknown(name)
+            default: throw .unknownParameter(name)
             }
         }
-        if let since { words += [Array("SINCE".utf8), since] }
-        return .events(words, try WebSocketHandshake(head))
-    }
-
-    /// A parameter that is not understood may be a condition: it must not be passed over.
-    static func unknown(_ name: String) -> WebError {
-        WebError(.badRequest, "BADREQUEST", "unknown query parameter '\(name)'")
+        if let since { watch.append("SINCE", since) }
+        return .events(watch, try WebSocketHandshake(head))
     }
 
     static func allow(_ methods: [HTTPMethod], _ method: HTTPMethod) throws(WebError) {
@@ -232,7 +206,7 @@ enum WebRoute {
     /// Whether it may change something.
     var isWrite: Bool {
         switch self {
-        case .write, .delete, .edit, .change: true
+        case .write, .delete, .edit: true
         case .query(let operation, _): operation.isWrite
         case .page, .liveness, .question, .read, .list, .events, .options: false
         }

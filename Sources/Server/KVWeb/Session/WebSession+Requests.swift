@@ -27,13 +27,11 @@ extension WebSession {
         exchange.route = route
         if hasBody, !route.takesValue { return fail(.unexpectedBody, closes: true) }
         switch route {
-        case .page, .liveness, .options: break
-        case .question(.readiness): break
+        case .page, .liveness, .options, .question(.readiness): break
         case .question(.snapshot):
             ask(head)
             // Before all of the store is written to the disk for him.
-            RequestWriter.append(["KV.SNAPSHOT", "READ"], to: &commands)
-            progress.awaited.append(.right)
+            send([StoreCommand("KV.SNAPSHOT", "READ")], awaiting: .right)
         case .question: ask(head)
         case .read(let key, let isStale, let element):
             ask(head, isStale: isStale)
@@ -49,22 +47,17 @@ extension WebSession {
             ask(head, isStale: isStale)
             exchange.run = OperationRun(operation)
             proceed()
-        case .events(let words, _):
+        case .events(let watch, _):
             ask(head)
-            RequestWriter.append(words, to: &commands)
-            progress.awaited.append(.events)
+            send([watch], awaiting: .events)
         case .write, .edit:
             ask(head)
             if case .length(let length) = head.body { exchange.tail = beginWrite(bytes: length) }
         case .delete(let change):
             ask(head)
             make(change, by: change.deleting, endingWith: .removed)
-        case .change(let words):
-            ask(head)
-            RequestWriter.append(words, to: &commands)
-            progress.awaited.append(.outcome)
         }
-        if head.expectsContinue, head.body != .length(0), !isClosing {
+        if head.expectsContinue, hasBody, !isClosing {
             output.append { $0 += HTTPResponseHead.goOn }
         }
     }
@@ -206,7 +199,7 @@ extension WebSession {
                 exchange.collected = []
             }
             commands += exchange.tail
-        case .question, .read, .list, .events, .delete, .change, .query, nil: break
+        case .question, .read, .list, .events, .delete, .query, nil: break
         }
     }
 }

@@ -2,7 +2,9 @@
 
 internal import RESP
 internal import SwiftRaftHTTP
-internal import SwiftRaftJSON
+
+/// The header fields of a response, in order.
+typealias HeaderFields = [(name: String, value: String)]
 
 // From replies to responses.
 extension WebSession {
@@ -30,8 +32,6 @@ extension WebSession {
         case (.error, _): if awaited == .condition { progress.awaited.removeLast() }
         case (_, .keys):
             guard takeListing(part) else { return }
-        case (_, .outcome):
-            guard self.exchange?.outcome.take(part) ?? false else { return }
         case (.list, .condition):
             progress.awaited[0] = .permit
             return
@@ -59,8 +59,6 @@ extension WebSession {
         case (.integer(let revision), .revision): progress.revision = revision
         case (_, .keys):
             respond(.ok, "application/json", self.exchange?.listing.text ?? [])
-        case (_, .outcome):
-            respond(.ok, "application/json", (self.exchange?.outcome.json.text() ?? "") + "\n")
         case (.null, .value):
             // An existing key has a revision, so only the element is missing.
             fail(progress.revision ?? 0 == 0 ? .keyNotFound : .elementNotFound)
@@ -80,7 +78,7 @@ extension WebSession {
     }
 
     /// The header with the TTL of the key that was read, if it has one.
-    private var expiryFields: [(name: String, value: String)] {
+    private var expiryFields: HeaderFields {
         guard let lifetime = progress.lifetime else { return [] }
         return [("X-KV-TTL", StoreReply.seconds(fromMilliseconds: lifetime))]
     }
@@ -117,14 +115,12 @@ extension WebSession {
 
     /// Sends a response with a text.
     mutating func respond(
-        _ status: HTTPStatus, _ type: String, _ text: String,
-        _ fields: [(name: String, value: String)] = []
+        _ status: HTTPStatus, _ type: String, _ text: String, _ fields: HeaderFields = []
     ) { respond(status, type, Array(text.utf8), fields) }
 
     /// Sends a response with a body.
     mutating func respond(
-        _ status: HTTPStatus, _ type: String, _ body: [UInt8],
-        _ fields: [(name: String, value: String)] = []
+        _ status: HTTPStatus, _ type: String, _ body: [UInt8], _ fields: HeaderFields = []
     ) {
         guard status != .ok || meetsPreconditions() else { return }
         beginResponse(status, type, length: body.count, fields)
@@ -149,8 +145,7 @@ extension WebSession {
     }
 
     mutating func beginResponse(
-        _ status: HTTPStatus, _ type: String?, length: Int?,
-        _ fields: [(name: String, value: String)]
+        _ status: HTTPStatus, _ type: String?, length: Int?, _ fields: HeaderFields
     ) {
         beginResponse(status, type.map(Self.lines) ?? Self.commonLines, length: length, fields)
     }
@@ -165,8 +160,7 @@ extension WebSession {
     }
 
     private mutating func beginResponse(
-        _ status: HTTPStatus, _ lines: [UInt8], length: Int?,
-        _ fields: [(name: String, value: String)]
+        _ status: HTTPStatus, _ lines: [UInt8], length: Int?, _ fields: HeaderFields
     ) {
         var head = HTTPResponseHead(status, length: length)
         head.fields = fields
@@ -192,7 +186,7 @@ extension WebSession {
 
     /// Tells a browser what pages of other members may ask for.
     mutating func allowPages(_ methods: String?) {
-        let allow: [(name: String, value: String)] = methods.map { [("Allow", $0)] } ?? []
+        let allow: HeaderFields = methods.map { [("Allow", $0)] } ?? []
         beginResponse(
             .noContent, nil, length: nil,
             allow + [

@@ -26,11 +26,10 @@ extension WebSession {
 
     private mutating func askForSnapshotPart() {
         guard let backup = exchange?.backup else { return }
-        RequestWriter.append(
-            [
-                "KV.SNAPSHOT", "READ", "\(backup.index)", "\(backup.offset)",
-                "\(BackupProgress.maximumPartBytes)",
-            ], to: &commands)
+        let read = StoreCommand(
+            "KV.SNAPSHOT", "READ", "\(backup.index)", backup.offset, BackupProgress.maximumPartBytes
+        )
+        RequestWriter.append(read.words, to: &commands)
         progress.awaited = [.snapshotPart]
     }
 

@@ -216,25 +216,20 @@ package struct WebSession: ~Copyable {
             }
             taken += next.taken
             switch next.part {
-            case .bytes(let range):
-                if progress.awaited.first == .keys {
-                    unsafe exchange?.listing.take(UnsafeRawBufferPointer(rebasing: rest[range]))
-                }
-                if progress.awaited.first == .events {
-                    unsafe exchange?.events.take(UnsafeRawBufferPointer(rebasing: rest[range]))
-                }
-                if progress.awaited.first == .round {
-                    unsafe exchange?.run?.take(UnsafeRawBufferPointer(rebasing: rest[range]))
-                }
-                guard progress.isSendingValue else { break }
-                output.append {
-                    unsafe $0.append(contentsOf: UnsafeRawBufferPointer(rebasing: rest[range]))
-                }
+            case .bytes(let range): unsafe takeBytes(UnsafeRawBufferPointer(rebasing: rest[range]))
             case .some(let part): take(part)
             case nil: break
             }
         }
         return taken
+    }
+
+    /// Passes bytes of a value to the reader of the awaited reply, or to the client.
+    private mutating func takeBytes(_ bytes: UnsafeRawBufferPointer) {
+        if progress.awaited.first == .keys { unsafe exchange?.listing.take(bytes) }
+        if progress.awaited.first == .events { unsafe exchange?.events.take(bytes) }
+        if progress.awaited.first == .round { unsafe exchange?.run?.take(bytes) }
+        if progress.isSendingValue { output.append { unsafe $0.append(contentsOf: bytes) } }
     }
 
     /// Offers what there is to `body`, which says how much of it was taken; nil if the client is gone.

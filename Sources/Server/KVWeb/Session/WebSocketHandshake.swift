@@ -25,8 +25,7 @@ struct WebSocketHandshake: Equatable {
         guard head.keepsAlive, head.body == .length(0), head.lists("upgrade", in: "connection"),
             let bytes = Base64.decode(key), bytes.count == Self.keyBytes
         else {
-            throw WebError(
-                .badRequest, "BADREQUEST",
+            throw .badRequest(
                 "a WebSocket handshake needs Connection: Upgrade and a Sec-WebSocket-Key of"
                     + " \(Self.keyBytes) bytes")
         }
@@ -38,7 +37,7 @@ struct WebSocketHandshake: Equatable {
     }
 
     /// What the response says.
-    var fields: [(name: String, value: String)] {
+    var fields: HeaderFields {
         [
             ("Upgrade", "websocket"), ("Connection", "Upgrade"),
             ("Sec-WebSocket-Accept", acceptance),
@@ -46,7 +45,7 @@ struct WebSocketHandshake: Equatable {
     }
 
     /// What a client that asks for another version is told.
-    static let versionFields: [(name: String, value: String)] = [
+    static let versionFields: HeaderFields = [
         ("Upgrade", "websocket"), ("Connection", "Upgrade"), ("Sec-WebSocket-Version", version),
     ]
 }
