@@ -150,9 +150,8 @@ struct Segment: Codable, Equatable, Sendable {
         guard body.count >= bodyBytes else {
             throw ArchiveError.damaged(key: key, reason: "is truncated")
         }
-        var (decoder, time): (ShipmentDecoder, Int64) = (
-            ShipmentDecoder(after: start.index), start.time
-        )
+        var decoder: ShipmentDecoder = ShipmentDecoder(after: start.index)
+        var time: Int64 = start.time
         guard CRC32C.checksum(body, in: body.indices) == bodyChecksum,
             let entries = try? decoder.decode(body), decoder.index == end.index, decoder.offset == 0
         else { throw ArchiveError.damaged(key: key, reason: "is damaged") }

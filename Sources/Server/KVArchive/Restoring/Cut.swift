@@ -19,6 +19,9 @@ struct Cut {
     /// The commands that may have preceded the named one, but are left out because their order is unknown.
     private(set) var undecidedCount: Int = 0
 
+    /// A group's command that is part of a flush.
+    private typealias Flush = (time: Int64, position: CommandPosition)
+
     /// How far apart the entries of one flush can be, in milliseconds.
     private static var flushSpread: Int64 { 10_000 }
 
@@ -76,10 +79,8 @@ struct Cut {
         _ transaction: TransactionID?,
         of named: ArchivedGroup, at moment: Int64, in archive: ArchivedHistory
     ) throws -> Int64 {
-        func flushes(in group: ArchivedGroup, since start: Int64) throws -> [(
-            time: Int64, position: CommandPosition
-        )] {
-            var found: [(time: Int64, position: CommandPosition)] = []
+        func flushes(in group: ArchivedGroup, since start: Int64) throws -> [Flush] {
+            var found: [Flush] = []
             try group.scan(start...moment + Self.flushSpread) { entry in
                 for logged in LoggedCommand.all(in: entry)
                 where logged.transaction == transaction && (transaction != nil || logged.isFlush) {
@@ -96,10 +97,7 @@ struct Cut {
         var earliest: Int64 = moment
         for group in archive.groups where group.folder.group != named.folder.group {
             // An entry that is closer to an earlier flush of the named group belongs to that one.
-            let sibling: (time: Int64, position: CommandPosition)? = try flushes(
-                in: group, since: start
-            ).first {
-                other in
+            let sibling: Flush? = try flushes(in: group, since: start).first { other in
                 transaction != nil
                     || !own.contains {
                         $0 < moment && abs($0 - other.time) < abs(moment - other.time)

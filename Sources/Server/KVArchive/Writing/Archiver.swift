@@ -53,9 +53,8 @@ package final class Archiver: Sendable {
     }
 
     package var figures: Figures {
-        let (now, current): (Int64, State) = (
-            SystemClock.monotonicMilliseconds, state.withLock { $0 }
-        )
+        let now: Int64 = SystemClock.monotonicMilliseconds
+        let current: State = state.withLock { $0 }
         var sum: Figures = Figures(
             lag: cluster.lag, restorableTime: cluster.restorableTime,
             uploadInterval: schedule.uploadInterval, errors: current.errors)

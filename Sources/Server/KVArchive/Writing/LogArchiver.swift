@@ -190,9 +190,8 @@ final class LogArchiver {
             guard let entry = try source.entry(at: index) else {
                 throw ArchiveError.unavailable("the group is starting")
             }
-            (start, last) = (
-                LogPoint(sequence: sequence, index: index, time: entry.time.milliseconds), entry
-            )
+            start = LogPoint(sequence: sequence, index: index, time: entry.time.milliseconds)
+            last = entry
         }
         // The history may have ended before the snapshot.
         guard try source.describePrimary() != nil else { return nil }
@@ -279,9 +278,8 @@ final class LogArchiver {
     /// Updates what the metrics and the other groups know about this one.
     private func publish() {
         guard let progress, let state = situation() else { return }
-        let (tail, clock): (Segment?, (time: Int64, at: Int64)) = (
-            progress.tail, progress.buffer.clock
-        )
+        let tail: Segment? = progress.tail
+        let clock: (time: Int64, at: Int64) = progress.buffer.clock
         var report: ArchiveProgress = ArchiveProgress(group: source.group)
         report.restorable = task.state.withLock { $0.needsSnapshot } ? nil : tail?.currentCuts
         let isAlone: Bool = !state.isSharded || state.cluster == nil
