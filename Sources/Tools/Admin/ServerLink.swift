@@ -14,6 +14,11 @@ package final class ServerLink {
         package init(place: String, tls: TLSContext?, user: String, password: [UInt8]?) {
             (self.place, self.tls, self.user, self.password) = (place, tls, user, password)
         }
+
+        /// Another server that takes the same credentials.
+        package func at(_ place: String) -> Server {
+            Server(place: place, tls: tls, user: user, password: password)
+        }
     }
 
     /// A failure that another connection may not have.
@@ -54,14 +59,7 @@ package final class ServerLink {
     deinit { socket.close() }
 
     /// Blocks the thread for the interval between two attempts.
-    package static func pause() {
-        let gate = Gate()
-        Task {
-            try? await Task.sleep(for: .milliseconds(100))
-            gate.open()
-        }
-        gate.wait()
-    }
+    package static func pause() { Thread.pause(milliseconds: 100) }
 
     private static func connect(_ server: Server) throws -> Socket {
         var reason = "no such host"

@@ -126,7 +126,7 @@ final class HeldDeadlines {
             let command: [[UInt8]] = [
                 "EVAL".word, Self.hashScript.word, "1".word, key, cursor.word,
             ]
-            cursor = try target.call(words: command, database: database).text ?? "0"
+            cursor = try target.call(all: [command], database: database)[0].text ?? "0"
         } while cursor != "0"
     }
 

@@ -135,11 +135,7 @@ final class ImportTarget {
 
     /// Runs a command that may be sent twice.
     func call(_ command: [String], database: Int = 0) throws -> Value {
-        try call(words: command.map(\.word), database: database)
-    }
-
-    func call(words command: [[UInt8]], database: Int) throws -> Value {
-        try call(all: [command], database: database)[0]
+        try call(all: [command.map(\.word)], database: database)[0]
     }
 
     func call(all commands: [[[UInt8]]], database: Int) throws -> [Value] {
@@ -160,7 +156,7 @@ final class ImportTarget {
         return [own]
             + cluster.addresses.dropFirst().compactMap { address in
                 whileWaiting()
-                guard let link = try? ServerLink(server(at: address), timeout: .seconds(1)) else {
+                guard let link = try? ServerLink(login.at(address), timeout: .seconds(1)) else {
                     return nil
                 }
                 return try? commands.map { try link.call($0.map(\.word)) }
@@ -181,14 +177,8 @@ final class ImportTarget {
         return reply.errorText.flatMap { $0.hasPrefix("NOPERM") ? $0 : nil }
     }
 
-    private func server(at address: String) -> ServerLink.Server {
-        var server: ServerLink.Server = login
-        server.place = address
-        return server
-    }
-
     private func connect(to address: String) throws -> ServerLink {
-        let link: ServerLink = try ServerLink(server(at: address), timeout: timeout)
+        let link: ServerLink = try ServerLink(login.at(address), timeout: timeout)
         guard try !isSharded || link.call(["KV.FORWARD".word]).integer == 1 else {
             throw ServerLink.Broken(reason: "the node does not forward commands yet")
         }

@@ -2,7 +2,6 @@
 
 internal import KVStateMachine
 internal import Raft
-internal import SwiftRaftAdmin
 
 /// The users, function libraries and indexes of a cluster, each as one line of text.
 struct DefinitionList {

@@ -3,7 +3,6 @@
 internal import KVShipping
 internal import KVStateMachine
 internal import Raft
-internal import SwiftRaftAdmin
 internal import SwiftRaftPlatform
 
 /// The current states of both clusters, and how they got there from the fork: the last state that they shared.
@@ -119,9 +118,8 @@ struct Divergence {
         afterCompleting shared: Set<TransactionID>, load: () throws -> ReplayedCluster
     ) throws -> (ReplayedCluster, Journal) {
         for _ in 0..<20 {
-            let (cluster, journal): (ReplayedCluster, Journal) = (
-                try load(), Journal(shared: shared)
-            )
+            let cluster: ReplayedCluster = try load()
+            let journal: Journal = Journal(shared: shared)
             try replay(cluster, into: journal)
             guard shared.contains(where: cluster.holdsLocks) else { return (cluster, journal) }
             for group in cluster.groups { group.download.folder.remove() }

@@ -59,9 +59,8 @@ struct MergePlanner {
     private func decide(_ keys: [StoredKey]) throws -> Decision {
         var (isEqual, hasRemoval, byteCount): (Bool, Bool, Int) = (true, false, 0)
         for key in keys {
-            let (old, new): (StoredValue?, StoredValue?) = try (
-                divergence.old.value(of: key), divergence.new.value(of: key)
-            )
+            let old: StoredValue? = try divergence.old.value(of: key)
+            let new: StoredValue? = try divergence.new.value(of: key)
             byteCount +=
                 2 * key.name.count + 128
                 + (old.map { $0.payload?.count ?? Self.maximumUnitBytes } ?? 0)
@@ -113,11 +112,7 @@ struct MergePlanner {
     private func isUntouched(_ key: StoredKey) throws -> Bool {
         guard newWriteTime(of: key) == nil else { return false }
         guard let base = divergence.base else { return true }
-        // A promotion raises revisions by a multiple of 2^32.
-        guard
-            UInt32(truncatingIfNeeded: base.revision(of: key) ^ divergence.new.revision(of: key))
-                == 0
-        else { return false }
+        guard base.hasSameRevision(of: key, as: divergence.new) else { return false }
         return try StoredValue.areEqual(base.value(of: key), divergence.new.value(of: key))
     }
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import KVStateMachine
-internal import SwiftRaftAdmin
 internal import SwiftRaftRDB
 
 /// Saves keys of a replayed cluster as RDB files.
@@ -48,16 +47,12 @@ enum RDBFiles {
     /// Converts the file `backup` of each folder, with all keys and functions.
     static func convert(_ backups: [Folder], to path: String) throws {
         let file: OutputFile = try OutputFile(path)
-        let export: RDBExport = RDBExport(
-            ofSnapshotIn: .redis, snapshotCount: backups.count, partBytes: 1 << 20)
-        while true {
-            switch try export.next() {
-            case .read(let range):
-                export.receive(try backups[export.currentSnapshot].read("backup", range))
-            case .announce: break
-            case .send(let bytes): try file.append(bytes)
-            case .done: return try file.commit()
-            }
+        let next: ExportSource.Parts = ExportSource.convert(
+            snapshotCount: backups.count, to: .redis
+        ) {
+            try backups[$0].read("backup", $1)
         }
+        while case let part = try next(), !part.isEmpty { try file.append(part) }
+        try file.commit()
     }
 }

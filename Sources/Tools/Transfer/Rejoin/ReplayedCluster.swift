@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import KVStateMachine
-internal import SwiftRaftAdmin
 internal import SwiftRaftNumerics
 
 /// The replayed groups of one cluster, read as one keyspace.
@@ -100,6 +99,11 @@ final class ReplayedCluster {
         key.name.withUnsafeBytes { name in
             owner(of: key).inspect { $0.revision(of: name, in: key.database) }
         }
+    }
+
+    /// Compares the revisions of a key without the multiple of 2^32 by which a promotion raises them.
+    func hasSameRevision(of key: StoredKey, as other: ReplayedCluster) -> Bool {
+        UInt32(truncatingIfNeeded: revision(of: key) ^ other.revision(of: key)) == 0
     }
 
     func answer(_ command: String, _ key: StoredKey, _ arguments: Int...) throws -> KVReply {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import KVStateMachine
-internal import SwiftRaftAdmin
 internal import SwiftRaftPlatform
 
 /// Writes `report.txt`, with one line for each change, and `changes.rdb`.
@@ -61,11 +60,7 @@ final class ReportWriter {
             guard divergence.oldJournal.records[key] == nil else { return }
             let isEqual: Bool = try StoredValue.areEqual(old.value(of: key), new.value(of: key))
             // Both sides may have made the same change, such as an increment.
-            guard
-                !isEqual
-                    || UInt32(truncatingIfNeeded: old.revision(of: key) ^ new.revision(of: key))
-                        != 0
-            else { return }
+            guard !isEqual || !old.hasSameRevision(of: key, as: new) else { return }
             try add(isEqual ? .equal : .differs, "\(key) \(try state(of: key))")
         }
         try new.forEachKey(in: database) { key in

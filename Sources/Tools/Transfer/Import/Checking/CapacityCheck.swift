@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVStateMachine
-import SwiftRaftAdmin
 import SwiftRaftNumerics
 
 /// Adds up the memory that an import needs on each node, and compares it with the cluster's limits.
@@ -13,6 +12,16 @@ struct CapacityCheck {
         var reservedBytes: Int = 0
         var peakBytes: Int = 0
         var peakKeyBytes: Int = 0
+
+        /// - Parameter share: The fraction of the command's data that goes to this node.
+        mutating func add(_ growth: ScratchStore.Growth, sentBytes: Int, share: Double) {
+            func part(_ bytes: Int) -> Int { Int(share * Double(bytes)) }
+            datasetBytes += part(growth.datasetBytes)
+            keyBytes += part(growth.keyBytes)
+            reservedBytes += max(part(growth.datasetBytes), part(sentBytes))
+            peakBytes = max(peakBytes, reservedBytes + ownBytes)
+            peakKeyBytes = max(peakKeyBytes, keyBytes + ownBytes)
+        }
     }
 
     private let limits: TargetLimits
@@ -37,11 +46,7 @@ struct CapacityCheck {
         let use: SlotUse = usage.count > 1 ? SlotUse(command, database: database) : .none
         for (index, node) in limits.nodes.enumerated() {
             let share: Double = node.groups.map { Self.share(of: use, in: $0) } ?? 1
-            func part(_ bytes: Int) -> Int { Int(share * Double(bytes)) }
-            Self.add(
-                ScratchStore.Growth(
-                    datasetBytes: part(growth.datasetBytes), keyBytes: part(growth.keyBytes)),
-                sentBytes: part(BatchSize.bytes(of: command)), to: &usage[index])
+            usage[index].add(growth, sentBytes: BatchSize.bytes(of: command), share: share)
             if use == .flushes, command[0].keyword == "FLUSHALL" {
                 (usage[index].datasetBytes, usage[index].keyBytes) = (0, 0)
             }
@@ -61,14 +66,6 @@ struct CapacityCheck {
         return groups.contains {
             $0.databases.contains(database) || $0.slots.contains { $0 ~= Int(slot) }
         } ? 1 : 0
-    }
-
-    private static func add(_ growth: ScratchStore.Growth, sentBytes: Int, to usage: inout Usage) {
-        usage.datasetBytes += growth.datasetBytes
-        usage.keyBytes += growth.keyBytes
-        usage.reservedBytes += max(growth.datasetBytes, sentBytes)
-        usage.peakBytes = max(usage.peakBytes, usage.reservedBytes + ownBytes)
-        usage.peakKeyBytes = max(usage.peakKeyBytes, usage.keyBytes + ownBytes)
     }
 
     /// What does not fit, and the option of kvd to raise; nil if everything fits.

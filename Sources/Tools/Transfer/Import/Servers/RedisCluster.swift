@@ -39,9 +39,7 @@ struct RedisCluster {
             if let index = shards.firstIndex(where: { $0.server.place == place }) {
                 shards[index].slots.append(slots)
             } else {
-                var server: ServerLink.Server = node
-                server.place = place
-                shards.append(Shard(server: server, slots: [slots]))
+                shards.append(Shard(server: node.at(place), slots: [slots]))
             }
         }
         guard !shards.isEmpty else {
