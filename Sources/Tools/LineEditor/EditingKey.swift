@@ -61,19 +61,15 @@ struct KeyReader {
     /// What stands between the marks of a paste, which is text whatever it holds.
     private mutating func pasted() -> EditingKey? {
         let mark = Self.endOfPaste
-        var place = searched ?? 0
-        while place + mark.count <= bytes.count {
-            guard bytes[place] == Self.escape, bytes[place...].starts(with: mark) else {
-                place += 1
-                continue
-            }
-            searched = nil
-            defer { bytes.removeFirst(place + mark.count) }
-            let text = String(decoding: bytes[..<place], as: UTF8.self)
-            return .insert(String(text.map { $0 == "\r" || $0 == "\r\n" ? "\n" : $0 }))
+        guard let end = bytes[(searched ?? 0)...].firstRange(of: mark) else {
+            // The first bytes of the mark may have arrived already.
+            searched = max(0, bytes.count - mark.count + 1)
+            return nil
         }
-        searched = place
-        return nil
+        searched = nil
+        defer { bytes.removeFirst(end.upperBound) }
+        let text = String(decoding: bytes[..<end.lowerBound], as: UTF8.self)
+        return .insert(String(text.map { $0 == "\r" || $0 == "\r\n" ? "\n" : $0 }))
     }
 
     /// A key that sends several bytes, and how many; nil until they are all there.

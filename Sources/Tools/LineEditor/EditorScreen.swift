@@ -127,7 +127,6 @@ extension Character {
             return ("^" + String(UnicodeScalar(UInt8(first.value) ^ 0x40)), 2)
         }
         if (0x80..<0xa0).contains(first.value) { return ("\u{fffd}", 1) }
-        if 0x80..<0xa0 ~= first.value { return ("?", 1) }
         switch first.properties.generalCategory {
         case .nonspacingMark, .enclosingMark, .format: return (String(self), 0)
         default: break

@@ -95,14 +95,10 @@ package struct LineEditor {
         case .older: recall(-1)
         case .newer: recall(1)
         case .deleteLeft: _ = line.cutLeft(.character)
-        case .deleteRight: _ = line.cutRight(.character)
-        case .deleteRightOrEnd:
-            guard line.text.isEmpty else {
-                _ = line.cutRight(.character)
-                break
-            }
+        case .deleteRightOrEnd where line.text.isEmpty:
             leave()
             return .ended
+        case .deleteRight, .deleteRightOrEnd: _ = line.cutRight(.character)
         case .cutWordLeft: cut = line.cutLeft(.word)
         case .cutWordRight: cut = line.cutRight(.word)
         case .cutArgument: cut = line.cutLeft(.argument)
