@@ -42,8 +42,6 @@ package struct MaintenanceController {
             ["spec": ["updateStrategy": ["rollingUpdate": .null]]])
     }
 
-    private init(name: String, writer: APIWriter) { (self.name, self.writer) = (name, writer) }
-
     /// Returns the milliseconds until the next run.
     private mutating func run() -> Int {
         do { return try reconcile() } catch {

@@ -84,6 +84,7 @@ final class NodeClient: Sendable {
         }
         for (ordinal, result) in results {
             let recipient: Int = questions[ordinal]?.recipient ?? ordinal
+            let pod: String = cluster.pod(recipient)
             switch result {
             case .success(let reply) where reply.body["canStop"].isPresent:
                 survey.verdicts[ordinal] = StopVerdict(reply.body)
@@ -91,11 +92,9 @@ final class NodeClient: Sendable {
             where [404, 405].contains(reply.status) && recipient == ordinal:
                 survey.hasPodWithoutCanStop = true
             case .success(let reply):
-                survey.verdicts[ordinal] = .notYet(
-                    reason: "\(cluster.pod(recipient)) \(reply.failure.text)")
+                survey.verdicts[ordinal] = .notYet(reason: "\(pod) \(reply.failure.text)")
             case .failure(let failure):
-                survey.verdicts[ordinal] = .notYet(
-                    reason: "\(cluster.pod(recipient)) \(failure.text)")
+                survey.verdicts[ordinal] = .notYet(reason: "\(pod) \(failure.text)")
             }
         }
     }

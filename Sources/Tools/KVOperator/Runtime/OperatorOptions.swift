@@ -57,15 +57,9 @@ package struct OperatorOptions: Sendable {
         while let option = words.popFirst() {
             let value: String = String(words.popFirst() ?? "")
             switch option {
-            case "--namespace", "--statefulset", "--prepare":
-                guard !value.isEmpty, PercentEncoding.encode(value) == value else {
-                    throw Invalid(description: "invalid \(option) '\(value)': expected a name")
-                }
-                switch option {
-                case "--namespace": watchedNamespace = value
-                case "--statefulset": statefulSet = value
-                default: preparedSet = value
-                }
+            case "--namespace": watchedNamespace = try Self.name(value, for: option)
+            case "--statefulset": statefulSet = try Self.name(value, for: option)
+            case "--prepare": preparedSet = try Self.name(value, for: option)
             case "--lease-seconds":
                 guard let seconds = Int(value), 5...3600 ~= seconds else {
                     throw Invalid(
@@ -92,5 +86,12 @@ package struct OperatorOptions: Sendable {
         (server, identity, ownNamespace) = (
             endpoint, pod, String(decoding: namespace, as: UTF8.self)
         )
+    }
+
+    private static func name(_ value: String, for option: Substring) throws(Invalid) -> String {
+        guard !value.isEmpty, PercentEncoding.encode(value) == value else {
+            throw Invalid(description: "invalid \(option) '\(value)': expected a name")
+        }
+        return value
     }
 }

@@ -154,9 +154,8 @@ struct PodTemplate {
     }
 
     private var restore: JSON {
-        let (backup, archive): (JSON, JSON) = (
-            spec["restore"]["backup"], spec["restore"]["archive"]
-        )
+        let backup: JSON = spec["restore"]["backup"]
+        let archive: JSON = spec["restore"]["archive"]
         var arguments: [JSON] = [
             "snapshot", "restore", "/restore/\(backup["file"].asString ?? "")",
         ]
