@@ -96,7 +96,7 @@ struct ClusterReport {
         ])
     }
 
-    private var hasDatabases: Bool { member.view.supports(StoreFeature.shardedDatabases.version) }
+    private var hasDatabases: Bool { member.view.supports(.shardedDatabases) }
 
     /// True from an upgrade until the ``MapCoordinator`` has planned to move the databases out of the directory.
     private var awaitsDatabasePlan: Bool {

@@ -35,9 +35,7 @@ final class DefinitionPublisher {
             )
         }
         for node in map.nodes.map(\.id)
-        where member.view.supports(StoreFeature.selfHealing.version)
-            && calls.table?.place(of: node)?.isDown == false
-        {
+        where member.view.supports(.selfHealing) && calls.table?.place(of: node)?.isDown == false {
             all.enter()
             calls.ask(
                 .applied(definitions.index.rawValue), of: .directory, on: node,

@@ -69,7 +69,7 @@ final class GroupAdmin {
             refresh { admin, _ in
                 guard admin.map != nil else { return ticket.refuse(Self.notSharded) }
                 let change: DirectoryChange =
-                    admin.member.view.supports(StoreFeature.release4Commands.version)
+                    admin.member.view.supports(.release4Commands)
                     ? .pauseFor(milliseconds: UInt32(clamping: milliseconds))
                     : .pause(until: admin.member.clusterTime + milliseconds)
                 admin.propose(change, answering: .ok, ticket) {}
@@ -122,7 +122,7 @@ final class GroupAdmin {
         }
     }
 
-    private var hasDatabases: Bool { member.view.supports(StoreFeature.shardedDatabases.version) }
+    private var hasDatabases: Bool { member.view.supports(.shardedDatabases) }
 
     private var report: ClusterReport {
         ClusterReport(
@@ -138,7 +138,7 @@ final class GroupAdmin {
         refresh { admin, isCurrent in
             guard isCurrent else { return ticket.refuse(Self.noLeader) }
             guard let map = admin.map else { return ticket.refuse(Self.notSharded) }
-            guard admin.member.view.supports(StoreFeature.selfHealing.version) else {
+            guard admin.member.view.supports(.selfHealing) else {
                 return ticket.refuse(
                     ErrorText.notInForce("kv.group " + name, StoreFeature.selfHealing.version)
                         + advice)
@@ -170,7 +170,7 @@ final class GroupAdmin {
             self?.refresh { $0.plan(change, options, measured, isCurrent: $1, ticket) }
         }
         if case .cancel = change { return finish(Measurements()) }
-        guard calls.table != nil, member.view.supports(StoreFeature.selfHealing.version) else {
+        guard calls.table != nil, member.view.supports(.selfHealing) else {
             return finish(Measurements())
         }
         // The map may not be current yet, so ask every node that is connected.
@@ -262,7 +262,7 @@ final class GroupAdmin {
             }
             throw KVError(Self.notSharded)
         }
-        guard member.view.supports(StoreFeature.sharding.version) else {
+        guard member.view.supports(.sharding) else {
             throw KVError(ErrorText.notInForce("kv.group", StoreFeature.sharding.version))
         }
         guard 1..<ClusterMap.maximumGroups ~= count else {
@@ -301,7 +301,7 @@ final class GroupAdmin {
             "searches inside MULTI and scripts, and SCAN of database 0 inside MULTI",
             "transactions that use keys and change functions or indexes",
         ]
-        if !member.view.supports(StoreFeature.shardedDatabases.version) {
+        if !hasDatabases {
             losses.append(
                 "until all members are upgraded, also databases 1 to 15, Sentinel clients, SYNC and backups over HTTP"
             )

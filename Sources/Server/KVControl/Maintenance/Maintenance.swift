@@ -86,7 +86,7 @@ package final class Maintenance {
             guard configuration.contains(node) else {
                 return finish(StopVerdict(node, .unknownMember, "there is no member \(node)"))
             }
-            guard admin.member.view.supports(StoreFeature.selfHealing.version) else {
+            guard admin.member.view.supports(.selfHealing) else {
                 let reason: String =
                     "members before release 0.3.0 cannot be asked; use kvcli endpoint health"
                 return finish(StopVerdict(node, .never, reason))

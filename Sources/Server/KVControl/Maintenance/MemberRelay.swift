@@ -35,7 +35,7 @@ package final class MemberRelay {
     private func ask(
         _ question: RelayedQuestion, of node: MemberID, _ body: @escaping (KVReply?) -> Void
     ) {
-        guard probe.member.view.supports(StoreFeature.release4Commands.version),
+        guard probe.member.view.supports(.release4Commands),
             probe.member.status?.configuration?.contains(node) == true
         else { return body(nil) }
         probe.ask(.relayed(question), on: node, body)

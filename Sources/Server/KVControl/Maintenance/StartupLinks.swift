@@ -24,7 +24,7 @@ final class StartupLinks {
     /// - Parameter body: Gets nil if the links work.
     func check(_ body: @escaping (String?) -> Void) {
         guard !isConfirmed, let status = probe.member.status,
-            probe.member.view.supports(StoreFeature.selfHealing.version)
+            probe.member.view.supports(.selfHealing)
         else { return body(nil) }
         waiting.append(body)
         if waiting.count == 1 {

@@ -48,9 +48,7 @@ struct MemoryReporter {
         }
         guard settings != nil else { return }
         let others: [MemberID] = places.filter { !$0.isDown && $0.id != switchboard.node }.map(\.id)
-        guard backEnd.view.supports(StoreFeature.nodeMemory.version) else {
-            return assumeReports(of: others, map)
-        }
+        guard backEnd.view.supports(.nodeMemory) else { return assumeReports(of: others, map) }
         // Sending under the lock keeps the reports of all threads in order.
         switchboard.memory.read { [switchboard] ledger in
             let report: NodeUsage = ledger.report()

@@ -176,7 +176,7 @@ final class NodeAgent {
     func resume() {
         for message in switchboard.agent.take() { receive(message) }
         if backEnd.member.now >= answersUntil { answersUntil = 0 }
-        if hasMap, backEnd.view.supports(StoreFeature.regions.version) {
+        if hasMap, backEnd.view.supports(.regions) {
             clock.advance(switchboard.clock, backEnd.member)
         }
         if backEnd.member.now >= nextReview { review() }
@@ -220,13 +220,10 @@ final class NodeAgent {
         }
         if found != places { (places, isOutdated) = (found, true) }
         switchboard.machineVersion.withLock { $0 = backEnd.view.machineVersion }
-        let supportsHealing: Bool = backEnd.view.supports(StoreFeature.selfHealing.version)
+        let supportsHealing: Bool = backEnd.view.supports(.selfHealing)
         if backEnd.view.routing?.supportsHealing != supportsHealing { isOutdated = true }
-        if backEnd.view.routing?.supportsDatabases
-            != backEnd.view.supports(StoreFeature.shardedDatabases.version)
-        {
-            isOutdated = true
-        }
+        let supportsDatabases: Bool = backEnd.view.supports(.shardedDatabases)
+        if backEnd.view.routing?.supportsDatabases != supportsDatabases { isOutdated = true }
         if backEnd.view.routing?.isCurrent != backEnd.hasCaughtUp { isOutdated = true }
         if backEnd.view.routing?.isStandby != backEnd.member.isStandby { isOutdated = true }
         memory.review(map, places)
@@ -268,9 +265,7 @@ final class NodeAgent {
             }
             return nextReview = .max
         }
-        guard backEnd.view.isLeader, backEnd.view.supports(StoreFeature.sharding.version) else {
-            return
-        }
+        guard backEnd.view.isLeader, backEnd.view.supports(.sharding) else { return }
         let replicas: Int = options.replicaCount ?? min(3, status.voters.count)
         changes.propose(
             .enable(
@@ -283,8 +278,8 @@ final class NodeAgent {
         guard let map else { return }
         let table: RoutingTable = RoutingTable(
             node: options.node, map: map, places: places, reports: switchboard.reports,
-            supportsHealing: backEnd.view.supports(StoreFeature.selfHealing.version),
-            supportsDatabases: backEnd.view.supports(StoreFeature.shardedDatabases.version),
+            supportsHealing: backEnd.view.supports(.selfHealing),
+            supportsDatabases: backEnd.view.supports(.shardedDatabases),
             isCurrent: backEnd.hasCaughtUp, isStandby: backEnd.member.isStandby)
         let now: UInt64 = backEnd.member.now
         backEnd.member.changeView { view in

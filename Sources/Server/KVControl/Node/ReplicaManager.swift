@@ -135,8 +135,7 @@ final class ReplicaManager {
         case (.planned, .missing(.max)): report(.lost)
         case (.planned, .missing(let time)): if member.now >= time { states[name] = nil }
         case (.planned, .stored(let time)):
-            guard replica.addedAt == 0, member.view.supports(StoreFeature.replicaTags.version)
-            else {
+            guard replica.addedAt == 0, member.view.supports(.replicaTags) else {
                 return report(.created)
             }
             if isCurrent, member.now >= time { reportTag(of: name) }

@@ -49,7 +49,7 @@ final class AutoRebalancer {
         planner.balanceReplicas(skipping: failing, mayEvict: false)
         guard !planner.hasChanges else { return onPlan(planner.plan) }
         // Balancing would move the databases that an operator has left in the directory.
-        guard member.now >= restsUntil, member.view.supports(StoreFeature.selfHealing.version),
+        guard member.now >= restsUntil, member.view.supports(.selfHealing),
             !table.mayHaveKeys(.directory)
         else { return }
         SlotUsage.gather(measuresSlots: false, table, calls) { [weak self] in

@@ -72,9 +72,7 @@ final class CapacitySurvey {
         _ nodes: [MemberID], _ member: MemberState, _ calls: GroupCalls,
         completion: @escaping (NodeRoom) -> Void
     ) {
-        guard member.view.supports(StoreFeature.selfHealing.version) else {
-            return completion(.unlimited)
-        }
+        guard member.view.supports(.selfHealing) else { return completion(.unlimited) }
         var answers: [(node: MemberID, capacity: NodeCapacity)] = []
         let all: Countdown = Countdown { completion(NodeRoom(answers)) }
         for node in nodes {

@@ -49,7 +49,7 @@ struct MapCoordinator {
             }
     }
 
-    private var hasDatabases: Bool { member.view.supports(StoreFeature.shardedDatabases.version) }
+    private var hasDatabases: Bool { member.view.supports(.shardedDatabases) }
 
     mutating func review(_ map: ClusterMap, _ places: [MemberPlace]) {
         guard let status = member.status, let members = status.configuration?.members.map(\.id)
@@ -84,7 +84,7 @@ struct MapCoordinator {
     }
 
     private mutating func heal(_ map: ClusterMap, _ status: NodeStatus) {
-        if member.view.supports(StoreFeature.selfHealing.version) {
+        if member.view.supports(.selfHealing) {
             for node in health.unreachable().compactMap(map.node) where node.isOffline != true {
                 changes.propose(.nodeOffline(node.id, true))
             }
@@ -113,7 +113,7 @@ struct MapCoordinator {
             configuration.futureVoters, in: map, absent: health.absent)
         switch voters.nextStep(
             dead: replaceAfter.map(health.unreachable) ?? [],
-            mayShrink: member.view.supports(StoreFeature.shardedGuarantees.version))
+            mayShrink: member.view.supports(.shardedGuarantees))
         {
         case nil: break
         case .record(let change):

@@ -119,7 +119,7 @@ final class LogFollower {
     private func advance() {
         nextAdvance = .max
         guard let (order, until) = current, member.now < until, member.view.isLeader,
-            member.view.supports(StoreFeature.regions.version), let (state, note) = refresh(),
+            member.view.supports(.regions), let (state, note) = refresh(),
             order.generation >= note.generation
         else { return }
         guard order.generation == note.generation else {
@@ -147,8 +147,7 @@ final class LogFollower {
         if case .promote(var promotion) = order.task {
             promotion.storeTime = steps.note.clockLead.map { member.logTime - $0 }
             step = .promote(
-                .encoding(promotion),
-                keepingRetries: member.view.supports(StoreFeature.steadyTTLs.version))
+                .encoding(promotion), keepingRetries: member.view.supports(.steadyTTLs))
             fork = Fork(
                 epoch: promotion.epoch, sourceIndex: state.appliedIndex,
                 ownIndex: member.appliedIndex,

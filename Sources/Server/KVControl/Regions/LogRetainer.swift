@@ -47,7 +47,7 @@ final class LogRetainer {
         let hold: LogHold = LogHold(
             reported.name, after: min(reported.index, member.appliedIndex),
             needsState: reported.needsState)
-        guard accepts(hold), member.view.supports(StoreFeature.logHolds.version),
+        guard accepts(hold), member.view.supports(.logHolds),
             member.status?.retention.holds.contains(hold) != true
         else { return }
         member.node.holdLog(hold)
@@ -85,7 +85,7 @@ final class LogRetainer {
         for hold in holds where hasCaughtUp && !accepts(hold) {
             member.node.releaseLog(heldBy: hold.name)
         }
-        guard member.view.supports(StoreFeature.logHolds.version) else { return }
+        guard member.view.supports(.logHolds) else { return }
         if !member.isStandby { learn(impliedHolds) }
         // A replica may be new, or have missed a report.
         if member.view.isLeader, !holds.isEmpty, member.now >= nextRepeat {

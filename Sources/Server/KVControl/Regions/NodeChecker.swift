@@ -30,7 +30,7 @@ final class NodeChecker {
         let nodes: [MemberID] = member.status?.configuration?.members.map(\.id) ?? []
         var rows: [[KVReply]] = nodes.map { [.text("node"), .number($0.rawValue)] }
         let countdown: Countdown = Countdown { answer(.array(rows.map { .array($0) })) }
-        let asksOthers: Bool = member.view.supports(StoreFeature.release4Commands.version)
+        let asksOthers: Bool = member.view.supports(.release4Commands)
         for (index, node) in nodes.enumerated() where asksOthers || node == member.status?.member {
             countdown.enter()
             calls.ask(.regionCheck(request), of: .directory, on: node, timeout: 1000) { reply in

@@ -98,9 +98,7 @@ final class RegionService {
 
     /// - Parameter answer: Gets bytes or an error.
     func ship(_ request: ShipRequest, _ answer: @escaping (KVReply) -> Void) {
-        guard member.view.supports(StoreFeature.regions.version) else {
-            return answer(Self.notInForce)
-        }
+        guard member.view.supports(.regions) else { return answer(Self.notInForce) }
         switch request {
         case .describe:
             withCurrentState(answer) { service, store in .bytes(.encoding(service.describe(store)))
@@ -153,9 +151,7 @@ final class RegionService {
     }
 
     private func askLeader(_ change: RegionChange?, _ answer: @escaping Answer) {
-        guard member.view.supports(StoreFeature.regions.version) else {
-            return answer(Self.notInForce)
-        }
+        guard member.view.supports(.regions) else { return answer(Self.notInForce) }
         let version: MachineVersion = StoreFeature.release4Commands.version
         if case .forgetCluster = change, !member.view.supports(version) {
             return answer(.error(KVError(ErrorText.notInForce("kv.region forget ID", version))))
@@ -238,7 +234,7 @@ final class RegionService {
     }
 
     private func review() {
-        guard member.view.supports(StoreFeature.regions.version) else { return }
+        guard member.view.supports(.regions) else { return }
         if awaitsRole {
             coordinator.becomeStandby()
         } else {

@@ -36,7 +36,7 @@ final class ShipmentRouter {
         guard let chosen,
             member.status?.configuration?.members.contains(where: { $0.id == chosen }) == true
         else { return answer(nil) }
-        let hasHolds: Bool = member.view.supports(StoreFeature.logHolds.version)
+        let hasHolds: Bool = member.view.supports(.logHolds)
         if let hold, hasHolds { calls.tell(.position(hold), to: group, on: chosen) }
         calls.ask(.ship(read), of: group, on: chosen) { [weak self] reply in
             guard let self, hasHolds, case .error(let error) = reply, error.isGone,

@@ -208,9 +208,7 @@ final class GroupResponder {
     }
 
     private func beginSnapshot(behind barrier: BackupBarrier, _ answer: @escaping Answer) {
-        guard backEnd.hasCaughtUp, member.view.supports(StoreFeature.selfHealing.version) else {
-            return answer(nil)
-        }
+        guard backEnd.hasCaughtUp, member.view.supports(.selfHealing) else { return answer(nil) }
         let deadline: UInt64 = member.now + UInt64(barrier.milliseconds)
         backEnd.writes.append(own: KVCommand(MoveStep.hold(barrier))) { [weak self] reply in
             guard let self, reply == .ok else { return answer(nil) }

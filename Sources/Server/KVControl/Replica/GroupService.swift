@@ -273,9 +273,7 @@ final class GroupService: ShardObserver {
         guard command.id.spec.number == TransactionStep.number else {
             return backEnd.writes.append(own: command, completion: finish)
         }
-        guard backEnd.view.supports(StoreFeature.crossGroupTransactions.version) else {
-            return finish(nil)
-        }
+        guard backEnd.view.supports(.crossGroupTransactions) else { return finish(nil) }
         guard id != .unanswered(from: id.node) else { return resolver.post(command) }
         backEnd.writes.append(own: command) { [weak self] reply in
             guard let self else { return }

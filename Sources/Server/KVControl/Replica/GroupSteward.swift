@@ -64,7 +64,7 @@ struct GroupSteward {
         }
         if var adoption = record.repair?.adoption, slots.adoptedAt != adoption.epoch {
             adoption.time = record.createdAt
-            if member.view.supports(StoreFeature.selfHealing.version) { propose(.adopt(adoption)) }
+            if member.view.supports(.selfHealing) { propose(.adopt(adoption)) }
             return true
         }
         let isUpdating: Bool = updateDefinitions()
