@@ -83,10 +83,7 @@ final class BackupCoordinator {
         let all: Countdown = Countdown { [self] in hold() }
         for (group, _, _) in sources {
             guard let leader = calls.table?[group]?.leader else { continue }
-            all.enter()
-            calls.ask(.drain, of: group, on: leader, timeout: LockQueue.drainMilliseconds) { _ in
-                all.leave()
-            }
+            calls.ask(.drain, of: group, on: leader, timeout: LockQueue.drainMilliseconds, in: all)
         }
         all.leave()
     }

@@ -36,11 +36,9 @@ final class DefinitionPublisher {
         }
         for node in map.nodes.map(\.id)
         where member.view.supports(.selfHealing) && calls.table?.place(of: node)?.isDown == false {
-            all.enter()
             calls.ask(
                 .applied(definitions.index.rawValue), of: .directory, on: node,
-                timeout: Self.nodeTimeout
-            ) { _ in all.leave() }
+                timeout: Self.nodeTimeout, in: all)
         }
         let update: KVCommand? = scope == .groups ? definitions.update : nil
         // A front end routes to a group only after it has seen the group's first leader, and so this change.

@@ -32,10 +32,8 @@ extension GroupAdmin: NodeGroups {
             guard let replica = group.replica(on: table.node), replica.state == .created,
                 !replica.isLearner
             else { continue }
-            all.enter()
-            calls.ask(.saveCurrent, of: group.id, on: table.node, timeout: 86_400_000) {
+            calls.ask(.saveCurrent, of: group.id, on: table.node, timeout: 86_400_000, in: all) {
                 if $0 == nil { failed = group.id }
-                all.leave()
             }
         }
         all.leave()

@@ -113,10 +113,8 @@ final class GroupAdmin {
             guard let self else { return }
             let all: Countdown = Countdown(body)
             for report in reports {
-                all.enter()
-                calls.ask(.applied(0), of: report.group, on: switchboard.node, timeout: 200) { _ in
-                    all.leave()
-                }
+                calls.ask(
+                    .applied(0), of: report.group, on: switchboard.node, timeout: 200, in: all)
             }
             all.leave()
         }

@@ -28,14 +28,10 @@ struct KeyspaceSurvey {
         }
         for group in groups {
             guard let node = group.replicas.first else { continue }
-            all.enter()
-            calls.ask(.keyspace, of: group.id, on: node, timeout: 1000) { reply in
-                if case .bytes(let bytes) = reply, let part = try? bytes.decoded() as GroupKeyspace
-                {
-                    sum.add(part)
-                    answerCount += 1
-                }
-                all.leave()
+            calls.ask(.keyspace, of: group.id, on: node, timeout: 1000, in: all) { reply in
+                guard let part = reply?.decoded(as: GroupKeyspace.self) else { return }
+                sum.add(part)
+                answerCount += 1
             }
         }
         all.leave()

@@ -20,24 +20,19 @@ enum TransactionSurvey {
             $0.id != .directory || table.mayHaveKeys(.directory)
         }
         var answers: [[TransactionStatistics]] = groups.map { _ in [] }
-        let countdown: Countdown = Countdown {
+        let all: Countdown = Countdown {
             completion(zip(groups, answers).map { row(of: $0.id, $1) })
         }
         for (index, group) in groups.enumerated() {
             for node in group.replicas {
-                countdown.enter()
-                calls.ask(.transactions, of: group.id, on: node, timeout: timeout) { reply in
-                    if case .bytes(let bytes) = reply,
-                        let figures = try? bytes.decoded() as TransactionStatistics
-                    {
-                        let position: Int = node == group.leader ? 0 : answers[index].count
-                        answers[index].insert(figures, at: position)
-                    }
-                    countdown.leave()
+                calls.ask(.transactions, of: group.id, on: node, timeout: timeout, in: all) {
+                    guard let figures = $0?.decoded(as: TransactionStatistics.self) else { return }
+                    let position: Int = node == group.leader ? 0 : answers[index].count
+                    answers[index].insert(figures, at: position)
                 }
             }
         }
-        countdown.leave()
+        all.leave()
     }
 
     /// Locks are replicated, so they come from one replica. Each replica has its own waits.

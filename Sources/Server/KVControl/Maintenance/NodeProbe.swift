@@ -28,10 +28,7 @@ struct NodeProbe {
         of group: GroupNumber = .directory, on node: MemberID,
         _ body: @escaping (ReplicaState?) -> Void
     ) {
-        ask(.state, of: group, on: node) { reply in
-            guard case .bytes(let bytes) = reply else { return body(nil) }
-            body(try? bytes.decoded() as ReplicaState)
-        }
+        ask(.state, of: group, on: node) { body($0?.decoded(as: ReplicaState.self)) }
     }
 
     /// Finds the nodes with which this one can exchange messages, for ``GroupQuestion/reach(_:)``.
@@ -55,8 +52,7 @@ struct NodeProbe {
         _ node: MemberID, toReach others: [MemberID], _ body: @escaping ([MemberID]?) -> Void
     ) {
         ask(.reach(others), on: node, timeout: Self.timeout + Self.timeout / 2) { reply in
-            guard case .bytes(let bytes) = reply else { return body(nil) }
-            body(try? bytes.decoded() as [MemberID])
+            body(reply?.decoded(as: [MemberID].self))
         }
     }
 }

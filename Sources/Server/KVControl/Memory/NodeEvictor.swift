@@ -177,14 +177,12 @@ final class NodeEvictor {
         _ question: EvictionQuestion, of source: Source, isBrief: Bool = false, _ all: Countdown,
         _ body: @escaping (KVReply?) -> Void
     ) {
-        all.enter()
         calls.ask(
             .eviction(question), of: source.group, on: source.node,
-            timeout: isBrief ? Self.offerMilliseconds : Self.timeoutMilliseconds
+            timeout: isBrief ? Self.offerMilliseconds : Self.timeoutMilliseconds, in: all
         ) { [self] reply in
             if reply == nil { failures.append((source, now + Self.avoidMilliseconds)) }
             body(reply)
-            all.leave()
         }
     }
 

@@ -76,14 +76,9 @@ final class CapacitySurvey {
         var answers: [(node: MemberID, capacity: NodeCapacity)] = []
         let all: Countdown = Countdown { completion(NodeRoom(answers)) }
         for node in nodes {
-            all.enter()
-            calls.ask(.capacity, of: .directory, on: node, timeout: 1000) { reply in
-                if case .bytes(let bytes) = reply,
-                    let capacity = try? bytes.decoded() as NodeCapacity
-                {
-                    answers.append((node, capacity))
-                }
-                all.leave()
+            calls.ask(.capacity, of: .directory, on: node, timeout: 1000, in: all) { reply in
+                guard let capacity = reply?.decoded(as: NodeCapacity.self) else { return }
+                answers.append((node, capacity))
             }
         }
         all.leave()

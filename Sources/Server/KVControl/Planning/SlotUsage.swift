@@ -89,13 +89,10 @@ struct SlotUsage {
             where node == measuring || table.map.node(node)?.isOffline != true {
                 let sizes: GroupQuestion.Sizes =
                     node != measuring ? .none : measuresSlots ? .slots : .total
-                all.enter()
-                calls.ask(.usage(sizes), of: group.id, on: node) { reply in
-                    if case .bytes(let bytes) = reply {
-                        usage.add(bytes)
-                        if node == measuring { usage.unmeasured.removeAll { $0 == group.id } }
-                    }
-                    all.leave()
+                calls.ask(.usage(sizes), of: group.id, on: node, in: all) { reply in
+                    guard case .bytes(let bytes) = reply else { return }
+                    usage.add(bytes)
+                    if node == measuring { usage.unmeasured.removeAll { $0 == group.id } }
                 }
             }
         }

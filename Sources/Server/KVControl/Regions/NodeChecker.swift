@@ -29,18 +29,14 @@ final class NodeChecker {
     func survey(_ request: NodeCheckRequest, _ answer: @escaping (KVReply) -> Void) {
         let nodes: [MemberID] = member.status?.configuration?.members.map(\.id) ?? []
         var rows: [[KVReply]] = nodes.map { [.text("node"), .number($0.rawValue)] }
-        let countdown: Countdown = Countdown { answer(.array(rows.map { .array($0) })) }
+        let all: Countdown = Countdown { answer(.array(rows.map { .array($0) })) }
         let asksOthers: Bool = member.view.supports(.release4Commands)
         for (index, node) in nodes.enumerated() where asksOthers || node == member.status?.member {
-            countdown.enter()
-            calls.ask(.regionCheck(request), of: .directory, on: node, timeout: 1000) { reply in
-                if case .bytes(let bytes) = reply, let check = try? bytes.decoded() as NodeCheck {
-                    rows[index] += check.fields
-                }
-                countdown.leave()
+            calls.ask(.regionCheck(request), of: .directory, on: node, timeout: 1000, in: all) {
+                if let check = $0?.decoded(as: NodeCheck.self) { rows[index] += check.fields }
             }
         }
-        countdown.leave()
+        all.leave()
     }
 
     /// Starts the tests if the request is new, and returns their state.

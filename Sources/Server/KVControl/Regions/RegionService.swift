@@ -253,9 +253,7 @@ final class RegionService {
     }
 
     private func learn(_ reply: KVReply?) {
-        if case .bytes(let bytes) = reply, let status = try? bytes.decoded() as RegionStatus {
-            return update(status)
-        }
+        if let status = reply?.decoded(as: RegionStatus.self) { return update(status) }
         guard let record else { return }
         var status: RegionStatus =
             known?.record.phase == record.phase
