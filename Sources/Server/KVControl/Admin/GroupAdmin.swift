@@ -43,10 +43,9 @@ final class GroupAdmin {
                 body(self, isCurrent)
             }
         }
-        member.node.read(NodeRead(consistency: .linearizable, timeout: .seconds(1))) { _, _ in
+        member.node.readOnce(.linearizable, timeout: .seconds(1)) { _ in
             finish(true)
-            return true
-        } failure: { _ in
+        } failure: {
             finish(false)
         }
     }

@@ -47,11 +47,7 @@ extension GroupKeyspace {
             answer(.bytes(.encoding(GroupKeyspace(of: $0, at: member.clusterTime))))
         }
         guard member.status?.leader != nil else { return member.node.withStore(send) }
-        member.node.read(NodeRead(consistency: .linearizable, timeout: .milliseconds(200))) {
-            store, _ in
-            send(store)
-            return true
-        } failure: { _ in
+        member.node.readOnce(.linearizable, timeout: .milliseconds(200), body: send) {
             member.node.withStore(send)
         }
     }

@@ -57,8 +57,8 @@ final class UserFallback {
         guard let due = nextRead else { return nextRead = member.now + Self.delay / 3 }
         guard !isReading, member.now >= due else { return }
         (isReading, nextRead) = (true, nil)
-        member.node.read(NodeRead(consistency: .linearizable, timeout: .seconds(1))) {
-            [weak self, weak member] store, _ in
+        member.node.readOnce(.linearizable, timeout: .seconds(1)) {
+            [weak self, weak member] store in
             self?.isReading = false
             let current: UInt64 = store.definitionsVersion
             for report in reports where report.users.version > current {
@@ -66,8 +66,7 @@ final class UserFallback {
                 self?.newer = nil
             }
             if adopted > current { member?.replaceUsers(store.users, version: current) }
-            return true
-        } failure: { [weak self] _ in
+        } failure: { [weak self] in
             self?.isReading = false
         }
     }

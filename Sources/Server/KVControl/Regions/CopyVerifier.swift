@@ -31,15 +31,13 @@ final class CopyVerifier {
             hashes.remove(at: index), state.stepCount
         )
         // A read runs between entries.
-        node.read(NodeRead(consistency: .stale)) { [weak self, unowned node] store, _ in
-            guard node.standby.stepCount == count else { return true }
+        node.readOnce(.stale) { [weak self, unowned node] store in
+            guard node.standby.stepCount == count else { return }
             if store.stateHash == expected.value {
                 self?.verifiedIndex = expected.index
             } else {
                 self?.failure = "the data differs from the primary's at its entry \(expected.index)"
             }
-            return true
-        } failure: { _ in
         }
     }
 }

@@ -122,17 +122,14 @@ final class RegionService {
     /// Answers another node, if this member leads.
     /// - Parameter change: nil to ask for the status.
     func lead(_ change: RegionChange?, _ answer: @escaping Answer) {
-        member.node.read(NodeRead(consistency: .linearizable, timeout: .milliseconds(500))) {
-            [weak self] _, _ in
+        member.node.readOnce(.linearizable, timeout: .milliseconds(500)) { [weak self] _ in
             guard let self, member.view.isLeader, backEnd.hasCaughtUp, !awaitsRole else {
-                answer(nil)
-                return true
+                return answer(nil)
             }
             if let change { coordinator.start(change, answer) }
             if change != nil || record != nil { review() }
             if change == nil { answer(coordinator.status.map { .bytes(.encoding($0)) }) }
-            return true
-        } failure: { _ in
+        } failure: {
             answer(nil)
         }
     }
@@ -177,11 +174,9 @@ final class RegionService {
         _ answer: @escaping (KVReply) -> Void,
         _ body: @escaping (RegionService, borrowing KVStore) -> KVReply
     ) {
-        member.node.read(NodeRead(consistency: .linearizable, timeout: .seconds(1))) {
-            [weak self] store, _ in
+        member.node.readOnce(.linearizable, timeout: .seconds(1)) { [weak self] store in
             if let self { answer(body(self, store)) }
-            return true
-        } failure: { _ in
+        } failure: {
             answer(.error(KVError("CLUSTERDOWN the cluster has no leader")))
         }
     }
@@ -223,11 +218,10 @@ final class RegionService {
         }
         guard !exchange(&isReviewing, with: true) else { return }
         // A read runs between entries.
-        member.node.read(NodeRead(consistency: .stale)) { [weak self] _, _ in
+        member.node.readOnce(.stale) { [weak self] _ in
             self?.isReviewing = false
             self?.review()
-            return true
-        } failure: { [weak self] _ in
+        } failure: { [weak self] in
             self?.isReviewing = false
             self?.schedule(in: 100)
         }

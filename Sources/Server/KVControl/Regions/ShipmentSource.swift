@@ -77,11 +77,9 @@ final class ShipmentSource {
                 if reply == nil { catchUp(heartbeat: nil, answer, then: body) } else { body(self) }
             }
         }
-        member.node.read(NodeRead(consistency: .linearizable, timeout: .seconds(1))) {
-            [weak self] _, _ in
+        member.node.readOnce(.linearizable, timeout: .seconds(1)) { [weak self] _ in
             self.map(body)
-            return true
-        } failure: { _ in
+        } failure: {
             answer(nil)
         }
     }

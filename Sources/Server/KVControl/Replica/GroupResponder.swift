@@ -155,14 +155,13 @@ final class GroupResponder {
         _ answer: @escaping Answer
     ) {
         guard backEnd.hasCaughtUp, member.now < deadline else { return answer(nil) }
-        member.node.read(NodeRead(consistency: .stale)) { [weak self] store, _ in
-            guard let self else { return true }
+        member.node.readOnce(.stale) { [weak self] store in
+            guard let self else { return }
             var survey: SlotSurvey = survey
             guard sizes != .slots || survey.proceed(in: store) else {
-                calls.after(milliseconds: 0) { [weak self, survey] in
+                return calls.after(milliseconds: 0) { [weak self, survey] in
                     self?.measure(sizes, survey, until: deadline, answer)
                 }
-                return true
             }
             var usage: SlotUsage = load.usage(at: member.now)
             usage.bytes = survey.bytes
@@ -175,8 +174,7 @@ final class GroupResponder {
                 for slot in owners.slots(of: group).joined() { usage.bytes[Int(slot)] = average }
             }
             answer(.bytes(usage.encoded))
-            return true
-        } failure: { _ in
+        } failure: {
             answer(nil)
         }
     }

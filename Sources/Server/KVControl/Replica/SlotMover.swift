@@ -53,11 +53,10 @@ final class SlotMover {
         guard !member.awaitsAlignment else { return nextCheck = member.now + 10 }
         isBusy = true
         // A read runs between commands, and after everything that this member has had a reply to.
-        member.node.read(NodeRead(consistency: .stale)) { [weak self] store, _ in
+        member.node.readOnce(.stale) { [weak self] store in
             self?.isBusy = false
             self?.step(move, store)
-            return true
-        } failure: { [weak self] _ in
+        } failure: { [weak self] in
             self?.finishStep(hasSucceeded: false)
         }
     }
