@@ -112,7 +112,7 @@ struct GroupRepairer {
             "cluster": .text(admin.member.status?.cluster?.description ?? ""),
             "notes": .array(notes.map(KVReply.text)),
             "roomier_node": admin.calls.table?.place(of: placement.roomierNode).map {
-                .text($0.host.contains(":") ? "[\($0.host)]:\($0.port)" : "\($0.host):\($0.port)")
+                .text($0.clientAddress.text)
             } ?? .null,
         ])
         guard !request.isDryRun else { return ticket.send(.output(reply)) }

@@ -49,11 +49,8 @@ struct NodeChange {
         let moved: [MemberID] = configuration.members.filter { peer in
             configuration.members.count > 1
                 && changes.contains {
-                    if case .move(peer.id, let address) = $0 {
-                        address != peer.address
-                    } else {
-                        false
-                    }
+                    guard case .move(peer.id, let address) = $0 else { return false }
+                    return address != peer.address
                 }
         }.map(\.id)
         if silent == nil, !(removed + replaced + moved).isEmpty {

@@ -2,7 +2,6 @@
 
 internal import KVGateway
 internal import KVStateMachine
-internal import RESP
 package import Raft
 
 /// Tells operators and orchestrators whether a node may stop, and whether this node has fully returned after its start.
@@ -55,18 +54,12 @@ package final class Maintenance {
             guard verdict.answer != .unknownMember else {
                 return ticket.refuse("ERR \(verdict.reason)")
             }
-            ticket.answer { writer, out in
-                writer.beginMap(4, to: &out)
-                for (name, number) in [
-                    ("id", Int64(node.rawValue)), ("can_stop", verdict.answer == .yes ? 1 : 0),
-                    ("permanent", verdict.answer == .never ? 1 : 0),
-                ] {
-                    writer.bulk(name, to: &out)
-                    writer.integer(number, to: &out)
-                }
-                writer.bulk("reason", to: &out)
-                writer.bulk(verdict.reason, to: &out)
-            }
+            let reply: KVReply = .map([
+                "id": .number(node.rawValue), "can_stop": .number(verdict.answer == .yes ? 1 : 0),
+                "permanent": .number(verdict.answer == .never ? 1 : 0),
+                "reason": .text(verdict.reason),
+            ])
+            ticket.answer { $0.append(reply, to: &$1) }
         }
     }
 

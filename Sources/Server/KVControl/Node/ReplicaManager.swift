@@ -121,9 +121,8 @@ final class ReplicaManager {
         isCurrent: Bool
     ) {
         func report(_ state: ClusterMap.Replica.State) {
-            if isCurrent {
-                changes.propose(.replicaState(group: name.group, member: name.member, state))
-            }
+            guard isCurrent, state != replica.state else { return }
+            changes.propose(.replicaState(group: name.group, member: name.member, state))
         }
         switch (replica.state, states[name]) {
         case (.planned, nil)
@@ -141,26 +140,20 @@ final class ReplicaManager {
             if isCurrent, member.now >= time { reportTag(of: name) }
         case (.planned, _): break
         case (_, .stored(let time)):
-            if failures[name]?.count ?? 0 >= Self.maximumFailures, replica.state != .lost {
-                report(.lost)
-            }
+            if failures[name]?.count ?? 0 >= Self.maximumFailures { report(.lost) }
             // A node runs one member of a group at a time.
             let isFree: Bool = !states.contains {
                 $0.key.group == name.group && ($0.value == .running || $0.value == .stopping)
             }
             if isFree, member.now >= time {
-                guard isRecorded(name, as: replica) else {
-                    if replica.state != .lost { report(.lost) }
-                    return
-                }
+                guard isRecorded(name, as: replica) else { return report(.lost) }
                 start(
                     name,
                     restoredWith: (group.isRestored || group.repair != nil) && replica.addedAt == 0
                         ? group.initialMembers : [])
             }
-        case (_, nil), (_, .missing):
-            if isCurrent, !find(name), replica.state != .lost { report(.lost) }
-        case (_, .damaged): if replica.state != .lost { report(.lost) }
+        case (_, nil), (_, .missing): if isCurrent, !find(name) { report(.lost) }
+        case (_, .damaged): report(.lost)
         case (_, .running), (_, .stopping), (_, .changing): break
         }
     }

@@ -93,9 +93,9 @@ struct MapCoordinator {
             map, health, at: member.now, mayCreateGroups: !member.isStandby),
             changes.propose(.plan(plan))
         {
-            for new in plan.placements
-            where Set(new.nodes) != Set(map.group(new.group)?.placement.nodes ?? []) {
+            for new in plan.placements {
                 let old: [MemberID] = map.group(new.group)?.placement.nodes ?? []
+                guard Set(new.nodes) != Set(old) else { continue }
                 services.log(
                     "planning other nodes for a group", isWarning: false,
                     [

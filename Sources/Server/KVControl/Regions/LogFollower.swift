@@ -261,7 +261,7 @@ final class LogFollower {
         let request: ShipRequest = .read(
             cluster: cluster, group: group, node: node, stamping(read, for: order),
             hold: own.flatMap { id in index.map { .cluster("\(id)", after: $0) } })
-        client.send(request, to: order.source) {
+        client.send(request, to: member.options.region.addresses(of: order.source)) {
             try? GroupShipment($0)
         } completion: { [weak self] result in
             guard let self else { return }

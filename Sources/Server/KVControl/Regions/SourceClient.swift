@@ -54,15 +54,6 @@ final class SourceClient {
     }
 
     func send<Value>(
-        _ request: ShipRequest, to peer: RegionRecord.Peer, decode: @escaping ([UInt8]) -> Value?,
-        completion: @escaping (Result<Value, KVError>) -> Void
-    ) {
-        send(
-            request, to: member.options.region.addresses(of: peer), decode: decode,
-            completion: completion)
-    }
-
-    func send<Value>(
         _ request: ShipRequest, to addresses: [String], decode: @escaping ([UInt8]) -> Value?,
         completion: @escaping (Result<Value, KVError>) -> Void
     ) {

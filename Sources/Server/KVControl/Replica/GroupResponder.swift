@@ -72,11 +72,8 @@ final class GroupResponder {
         case .position(let hold): backEnd.service?.retainer.report(hold)
         case .holds(let holds): backEnd.service?.retainer.learn(holds)
         case .clients(let question):
-            if group == .directory {
-                backEnd.admin.survey.answer(question, answer)
-            } else {
-                answer(nil)
-            }
+            guard group == .directory else { return answer(nil) }
+            backEnd.admin.survey.answer(question, answer)
         case .reach(let nodes): NodeProbe(member: member, calls: calls).reach(nodes, answer)
         case .relayed(let question): backEnd.agent?.relay.answer(question, answer)
         case .idleTime(let key, let database):

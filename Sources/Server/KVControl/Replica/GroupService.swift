@@ -164,12 +164,11 @@ final class GroupService: ShardObserver {
             switchboard.send(.broken(link.id, wasRefused: false), to: link.id.node)
         }
         for message in inbox.take() {
-            if case .requests(let id, let batch) = message {
-                switchboard.deliver(.requests(id, group, batch))
-            }
-            if case .call(let id, _) = message { switchboard.send(.result(id, nil), to: id.node) }
-            if case .question(let id, _) = message {
+            switch message {
+            case .requests(let id, let batch): switchboard.deliver(.requests(id, group, batch))
+            case .call(let id, _), .question(let id, _):
                 switchboard.send(.result(id, nil), to: id.node)
+            case .close, .result, .nodeLost, .table, .limit, .retire: break
             }
         }
         links = []
