@@ -83,6 +83,11 @@ public enum ClientError: Error, Sendable, Equatable, CustomStringConvertible {
         self.init(ErrorReply(text), from: endpoint)
     }
 
+    /// The error for a command that the client itself has refused or given up before sending it.
+    static func notSent(_ message: String) -> ClientError {
+        .notExecuted(endpoint: "", message: message)
+    }
+
     init(_ reply: ErrorReply, from endpoint: String) {
         if reply.isDoubt {
             self = .outcomeUnknown(endpoint: endpoint, reason: reply.text)

@@ -100,7 +100,7 @@ public final class KVClient: Sendable {
     public func call(
         _ arguments: [[UInt8]], timeout: Duration? = nil
     ) async throws(ClientError) -> Value {
-        if arguments.isEmpty { throw .notExecuted(endpoint: "", message: "a command needs a name") }
+        if arguments.isEmpty { throw .notSent("a command needs a name") }
         guard let blocking = BlockingCommand(arguments) else {
             return try await sender.call(arguments, timeout: timeout).get()
         }
@@ -143,11 +143,10 @@ public final class KVClient: Sendable {
         all commands: [[[UInt8]]], timeout: Duration? = nil
     ) async -> [Result<Value, ClientError>] {
         var results: [CommandResult] = []
-        var skipped = ClientError.notExecuted(
-            endpoint: "", message: "the batch stopped at an earlier command")
+        var skipped = ClientError.notSent("the batch stopped at an earlier command")
         do throws(ClientError) {
             let needs = BatchNeeds(commands)
-            if let refusal = needs.refusal { throw .notExecuted(endpoint: "", message: refusal) }
+            if let refusal = needs.refusal { throw .notSent(refusal) }
             let own = needs.needsOwnConnection ? try dedicated.take(beside: sender.loop) : nil
             var sequence = CommandSequence(own ?? sender)
             results = await sequence.run(commands, timeout: timeout)

@@ -175,15 +175,14 @@ package struct ClientCore: Sendable {
     var protectsWrites: Bool { canStamp && options.writeProtection != .none }
 
     private mutating func refusal(of request: ClientRequest) -> ClientError? {
-        if isClosing { return .notExecuted(endpoint: "", message: "the client is closed") }
+        if isClosing { return .notSent("the client is closed") }
         if calls.count >= options.maximumCalls {
             let message = "too many calls are pending (maximumCalls is \(options.maximumCalls))"
-            return .notExecuted(endpoint: "", message: message)
+            return .notSent(message)
         }
         if !options.isExclusive, !request.isTransaction, ConnectionState.isMeant(by: request.last) {
-            return .notExecuted(
-                endpoint: "",
-                message: "\(request.name) cannot run alone on a shared connection; send it with the"
+            return .notSent(
+                "\(request.name) cannot run alone on a shared connection; send it with the"
                     + " commands that depend on it in one call(all:)")
         }
         defer { lanes[0].lostState = nil }
@@ -227,7 +226,7 @@ package struct ClientCore: Sendable {
                 ? .outcomeUnknown(
                     endpoint: endpoint(of: call),
                     reason: "the client was closed after \(call.name) was sent")
-                : .notExecuted(endpoint: "", message: "the client was closed")
+                : .notSent("the client was closed")
             if mayRun(call) { cover(.clientClosedInDoubt) }
             finish(id, .failure(error))
         }

@@ -152,8 +152,7 @@ final class ClientLoop: TurnTaker, @unchecked Sendable {
         }
     }
 
-    static let isClosed = ClientError.notExecuted(
-        endpoint: "", message: "the client is closed")
+    static let isClosed = ClientError.notSent("the client is closed")
 
     var status: Status { published.withLock { $0 } }
 

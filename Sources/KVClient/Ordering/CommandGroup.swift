@@ -76,8 +76,7 @@ struct CommandGroup: Sendable {
             return await slots.count == commands.count
                 ? transaction(commands) : run(Array(commands.prefix(slots.count)))
         }
-        let skipped = ClientError.notExecuted(
-            endpoint: "", message: "the batch stopped at another command")
+        let skipped = ClientError.notSent("the batch stopped at another command")
         var results = [CommandResult](repeating: .failure(skipped), count: slots.count)
         await withTaskGroup(of: [(Int, CommandResult)].self) { tasks in
             func record(_ finished: [(Int, CommandResult)]) -> Bool {

@@ -56,7 +56,7 @@ final class DedicatedConnections: Sendable {
                 guard state.busy.count < Self.maximumBusy else {
                     let message =
                         "all \(Self.maximumBusy) dedicated connections are in use; retry later"
-                    throw ClientError.notExecuted(endpoint: "", message: message)
+                    throw ClientError.notSent(message)
                 }
                 let sender = try make(&state.idle)
                 state.busy.append(sender)

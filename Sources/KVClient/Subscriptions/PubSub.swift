@@ -65,7 +65,7 @@ extension KVClient {
             channels.map { Command(words: "SUBSCRIBE", $0) }
             + patterns.map { Command(words: "PSUBSCRIBE", $0) }
         guard !commands.isEmpty else {
-            throw .notExecuted(endpoint: "", message: "a subscription needs a channel or a pattern")
+            throw .notSent("a subscription needs a channel or a pattern")
         }
         return try await KV.Subscription(self) { _, _ in
             commands

@@ -121,10 +121,10 @@ struct CommandBuilder: Sendable {
 
     /// The arguments, if the command may be sent.
     func validated() throws(ClientError) -> Command {
-        if let refusal { throw .notExecuted(endpoint: "", message: refusal) }
+        if let refusal { throw .notSent(refusal) }
         guard !ConnectionState.isMeant(by: arguments) else {
             let message = "\(arguments.name) changes the connection's state; use call(all:)"
-            throw .notExecuted(endpoint: "", message: message)
+            throw .notSent(message)
         }
         return arguments
     }

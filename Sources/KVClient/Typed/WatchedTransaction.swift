@@ -40,8 +40,7 @@ extension KV {
 
         func commit(requests: [CommandBuilder]) async throws -> BatchResults {
             if isUsed.withLock({ exchange(&$0, with: true) }) {
-                throw ClientError.notExecuted(
-                    endpoint: "", message: "a watched transaction can be committed only once")
+                throw ClientError.notSent("a watched transaction can be committed only once")
             }
             guard let results = try await client.commit(requests, if: checks) else {
                 throw TransactionConflict()
@@ -89,8 +88,7 @@ extension KVClient {
     /// A stale read could return a value and a revision from different times.
     func requireLinearizableReads(for feature: String) throws(ClientError) {
         guard options.consistency == .stale else { return }
-        throw .notExecuted(
-            endpoint: "", message: "\(feature) needs a client with linearizable reads")
+        throw .notSent("\(feature) needs a client with linearizable reads")
     }
 
     /// The commands that make a transaction depend on the current revisions of the keys.
