@@ -10,13 +10,6 @@ final class ClientLoop: TurnTaker, @unchecked Sendable {
     typealias Completion = @Sendable (Result<Value, ClientError>) -> Void
     typealias Listener = @Sendable (Value) -> Void
 
-    /// A command, and whom to tell what became of it.
-    struct Submission: Sendable {
-        let id: UInt64
-        let request: ClientRequest
-        let completion: Completion
-    }
-
     /// What other threads may know of the core. It is updated before calls are completed.
     struct Status: Sendable {
         /// All known endpoints.
@@ -40,7 +33,9 @@ final class ClientLoop: TurnTaker, @unchecked Sendable {
     }
 
     private enum Request: Sendable {
-        case call(Submission, Duration?)
+        /// A command, and whom to tell what became of it. It is completed once, on the loop.
+        case call(UInt64, ClientRequest, timeout: Duration?, Completion)
+        /// Forgets a call that nobody waits for any more.
         case cancel(UInt64)
         case close
     }
@@ -116,34 +111,21 @@ final class ClientLoop: TurnTaker, @unchecked Sendable {
         }
     }
 
-    /// Takes a call; it is completed once, on the loop.
-    private func submit(_ call: Submission, timeout: Duration?) {
+    /// Hands a request to the loop.
+    /// - Returns: False if the loop has ended.
+    @discardableResult
+    private func post(_ request: Request) -> Bool {
         let isTaken = inbox.withLock { inbox in
             guard !inbox.isClosed else { return false }
-            inbox.requests.append(.call(call, timeout))
+            inbox.requests.append(request)
             return true
         }
-        if isTaken { return loop.wake() }
-        call.completion(.failure(Self.isClosed))
-    }
-
-    /// Forgets a call that nobody waits for any more.
-    private func cancel(_ call: UInt64) {
-        inbox.withLock { inbox in
-            if inbox.isClosed { return }
-            inbox.requests.append(.cancel(call))
-        }
-        loop.wake()
+        if isTaken { loop.wake() }
+        return isTaken
     }
 
     /// Ends everything, in half a second at most.
-    func close() {
-        inbox.withLock { inbox in
-            if inbox.isClosed { return }
-            inbox.requests.append(.close)
-        }
-        loop.wake()
-    }
+    func close() { post(.close) }
 
     /// Returns when everything has ended.
     func whenClosed() async {
@@ -162,15 +144,15 @@ final class ClientLoop: TurnTaker, @unchecked Sendable {
         let id = nextCall()
         return await withTaskCancellationHandler {
             await withCheckedContinuation { (continuation: CheckedContinuation<_, Never>) in
-                let call = Submission(id: id, request: request) {
-                    continuation.resume(returning: $0)
+                let completion: Completion = { continuation.resume(returning: $0) }
+                guard post(.call(id, request, timeout: timeout, completion)) else {
+                    return completion(.failure(Self.isClosed))
                 }
-                submit(call, timeout: timeout)
                 // The handler may have run before the call was submitted.
-                if Task.isCancelled { cancel(id) }
+                if Task.isCancelled { post(.cancel(id)) }
             }
         } onCancel: {
-            cancel(id)
+            post(.cancel(id))
         }
     }
 
@@ -183,9 +165,9 @@ final class ClientLoop: TurnTaker, @unchecked Sendable {
         }
         for request in requests {
             switch request {
-            case .call(let call, let timeout):
-                completions[call.id] = call.completion
-                core.submit(call.id, call.request, timeout: timeout, at: now)
+            case .call(let id, let call, let timeout, let completion):
+                completions[id] = completion
+                core.submit(id, call, timeout: timeout, at: now)
             case .cancel(let id): core.cancel(id, at: now)
             case .close: core.close(at: now)
             }
@@ -267,10 +249,9 @@ final class ClientLoop: TurnTaker, @unchecked Sendable {
         for lane in sockets.indices { end(lane) }
         let left = inbox.withLock { inbox in
             inbox.isClosed = true
-            defer { inbox.requests = [] }
-            return inbox.requests
+            return exchange(&inbox.requests, with: [])
         }
-        for case .call(let call, _) in left { call.completion(.failure(Self.isClosed)) }
+        for case .call(_, _, _, let completion) in left { completion(.failure(Self.isClosed)) }
         loop.remove(self)
         loop.stop()
         closed.open()
