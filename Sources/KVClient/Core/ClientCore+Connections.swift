@@ -23,10 +23,8 @@ extension ClientCore {
     /// A connection that was asked for is there.
     package mutating func connected(_ lane: Int, at now: UInt64) {
         guard case .connecting = lanes[lane].state else { return }
-        let endpoint = lanes[lane].endpoint
         lanes[lane].reset()
         lanes[lane].state = .open
-        lanes[lane].endpoint = endpoint
         lanes[lane].lastProgress = now
         if requestsForwarding {
             lanes[lane].connection.append(Command(words: "KV.FORWARD"))

@@ -80,10 +80,9 @@ extension ClientCore {
         case .keepAlive(let session):
             isKeepingAlive = false
             switch result {
-            case .success: sessionUsedAt = max(sessionUsedAt, call.sentAt)
             case .failure(.server): forgetSession(session)
             // It lives on, or the next write will be told.
-            case .failure: sessionUsedAt = max(sessionUsedAt, call.sentAt)
+            case .success, .failure: sessionUsedAt = max(sessionUsedAt, call.sentAt)
             }
         case .findMembers: if case .success(let answer) = result { learnMembers(answer) }
         case .findSlots: learnSlots(result)

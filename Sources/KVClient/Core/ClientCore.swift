@@ -114,10 +114,7 @@ package struct ClientCore: Sendable {
     }
 
     /// Takes the messages that came.
-    package mutating func takeMessages() -> [Value] {
-        defer { messages = [] }
-        return messages
-    }
+    package mutating func takeMessages() -> [Value] { exchange(&messages, with: []) }
 
     // MARK: Calls
 
@@ -167,7 +164,7 @@ package struct ClientCore: Sendable {
         }
         calls[id] = call
         earliestDeadline = min(earliestDeadline, call.deadline)
-        enqueue(id)
+        if needsStamp, call.stamp == nil { unstamped.append(id) } else { queue.append(id) }
         pump(at: now)
     }
 
@@ -185,8 +182,7 @@ package struct ClientCore: Sendable {
                 "\(request.name) cannot run alone on a shared connection; send it with the"
                     + " commands that depend on it in one call(all:)")
         }
-        defer { lanes[0].lostState = nil }
-        return lanes[0].lostState
+        return lanes[0].lostState.take()
     }
 
     /// Forgets a call because nobody waits for it any more.
@@ -267,12 +263,6 @@ package struct ClientCore: Sendable {
             needsStamp: false, deadline: deadline, milliseconds: 0)
         earliestDeadline = min(earliestDeadline, deadline)
         queue.insertFirst([lastOwnCall])
-    }
-
-    /// Puts a call where it has to wait.
-    mutating func enqueue(_ id: UInt64) {
-        guard let call = calls[id] else { return }
-        if call.needsStamp && call.stamp == nil { unstamped.append(id) } else { queue.append(id) }
     }
 
     /// Ends a call.

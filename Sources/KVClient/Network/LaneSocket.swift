@@ -85,7 +85,9 @@ final class LaneSocket: IOHandler {
         }
     }
 
+    /// Gives up the current address, if there is one, and tries the next.
     private func connectToNext(reason: String) {
+        release()
         guard let address = addresses.popFirst() else { return fail(reason: reason) }
         do throws(SystemError) {
             let descriptor = try TCP.connect(to: address)
@@ -101,7 +103,6 @@ final class LaneSocket: IOHandler {
             }
             registration = try owner.loop.register(descriptor, interest: .write, handler: self)
         } catch {
-            release()
             connectToNext(reason: SystemError.text(of: error.errno))
         }
     }
@@ -110,7 +111,6 @@ final class LaneSocket: IOHandler {
         do throws(SystemError) {
             try TCP.finishConnect(socket.descriptor)
         } catch {
-            release()
             return connectToNext(reason: SystemError.text(of: error.errno))
         }
         do throws(TLSError) {
@@ -119,7 +119,6 @@ final class LaneSocket: IOHandler {
                 return
             }
         } catch {
-            release()
             return connectToNext(reason: "TLS handshake failed: \(error)")
         }
         isConnected = true

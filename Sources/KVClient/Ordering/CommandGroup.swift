@@ -11,19 +11,13 @@ internal import RESP
 /// one slot keep their order. A command without keys, or with keys in several slots, waits for all
 /// before it, and those after it wait for it.
 struct CommandGroup: Sendable {
-    private let sender: CommandSender
-    private let database: Int
-    private let budget: TimeBudget
+    let sender: CommandSender
+    let database: Int
+    let budget: TimeBudget
 
     /// The cluster keeps 4 KiB of a reply for a retry, which holds about this many integers.
     private static let maximumCount = 400
     private static let maximumBytes = 1 << 20
-
-    init(_ sender: CommandSender, in database: Int, _ budget: TimeBudget) {
-        self.database = database
-        self.sender = sender
-        self.budget = budget
-    }
 
     /// The commands at the start that behave the same inside a transaction, as many as fit one.
     static func prefix(of commands: ArraySlice<Command>) -> [Command] {

@@ -83,7 +83,9 @@ package struct CommandSequence: Sendable {
             return await continueTransaction(commands, budget)
         }
         let group = CommandGroup.prefix(of: commands)
-        if !group.isEmpty { return await CommandGroup(sender, in: database, budget).run(group) }
+        if !group.isEmpty {
+            return await CommandGroup(sender: sender, database: database, budget: budget).run(group)
+        }
         if Self.isBare(command, "MULTI") { return [await openTransaction(command, budget)] }
         if Self.isBare(command, "EXEC") || Self.isBare(command, "DISCARD") {
             return [.failure(.server(message: "ERR \(command.name) without MULTI"))]

@@ -125,8 +125,7 @@ final class PushInbox: Sendable {
     private func update(_ change: @Sendable (inout State) -> Void) {
         let readers = state.withLock { state in
             if state.end == nil { change(&state) }
-            defer { state.readers = [] }
-            return state.readers
+            return exchange(&state.readers, with: [])
         }
         for reader in readers { reader.resume() }
     }
