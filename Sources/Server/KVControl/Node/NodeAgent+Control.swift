@@ -2,7 +2,6 @@
 
 internal import KVGateway
 internal import KVShipping
-internal import KVStateMachine
 internal import Raft
 
 extension NodeAgent: NodeControl {

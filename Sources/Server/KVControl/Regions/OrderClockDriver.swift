@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import KVGateway
-internal import KVStateMachine
 
 /// Keeps an ``OrderClock`` running while it is ahead of the cluster time.
 struct OrderClockDriver {
