@@ -44,7 +44,7 @@ final class BlockingWorkload {
     /// Adds elements, mostly to a key that a client waits for.
     func produce(_ context: CallContext, _ random: inout SplitMix64) -> ClientCall {
         guard let target = targetOnLaggingMember() ?? drawTarget(&random) else {
-            return ClientCall(database: 0, commands: [["PING"]]) { _ in nil }
+            return ClientCall(commands: [["PING"]])
         }
         return produce(for: target, context, &random)
     }
@@ -128,16 +128,10 @@ final class BlockingWorkload {
         for target: WaitTarget, milliseconds: UInt64, _ context: CallContext,
         _ random: inout SplitMix64
     ) -> ClientCall {
-        let wait: Wait
-        let finish: (CallResult, PopEvidence?) -> ClientCall?
-        if Self.queueTargets.contains(target) {
-            (wait, finish) = queues.pop(
-                target, milliseconds: milliseconds, at: context.now, &random)
-        } else {
-            let read: (Wait, (CallResult) -> ClientCall?) = streams.read(
-                target, milliseconds: milliseconds, context, &random)
-            (wait, finish) = (read.0, { result, _ in read.1(result) })
-        }
+        let (wait, finish): (Wait, (CallResult, PopEvidence?) -> ClientCall?) =
+            Self.queueTargets.contains(target)
+            ? queues.pop(target, milliseconds: milliseconds, at: context.now, &random)
+            : streams.read(target, milliseconds: milliseconds, context, &random)
         let replyTimeout =
             random.isOne(in: 10)
             ? random.next(below: 500) : (milliseconds == 0 ? 5000 : milliseconds) + 1500

@@ -233,9 +233,7 @@ final class WaitMonitor {
     }
 
     /// The other clients that blocked on a target earlier, or perhaps in the same iteration.
-    private func rivals(
-        of record: Record, for target: WaitTarget, orTied: Bool
-    ) -> [Record] {
+    private func rivals(of record: Record, for target: WaitTarget, orTied: Bool) -> [Record] {
         guard let own = record.start?.iteration else { return [] }
         return records.filter { other in
             guard other !== record, other.isBlocked, let its = other.start?.iteration else {

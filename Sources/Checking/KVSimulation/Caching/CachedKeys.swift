@@ -43,9 +43,8 @@ final class CachedKeys {
     }
 
     func write(_ random: inout SplitMix64) -> ClientCall {
-        let (key, other): (String, String) = (
-            random.one(of: Self.strings), random.one(of: Self.strings)
-        )
+        let key: String = random.one(of: Self.strings)
+        let other: String = random.one(of: Self.strings)
         let (value, ttl): (String, String) = (nextValue(), "\(random.number(in: 1...1500))")
         let field: String = random.one(of: ["a", "b"])
         let commands: [[String]] =
@@ -63,12 +62,12 @@ final class CachedKeys {
             case 21..<23: [["HSET", Self.hash, field, value]]
             case _: [["FLUSHDB"]]
             }
-        return ClientCall(database: Self.database, commands: commands) { _ in nil }
+        return ClientCall(database: Self.database, commands: commands)
     }
 
     /// Changes all strings.
     func overwrite() -> ClientCall {
         let command: [String] = ["MSET"] + Self.strings.flatMap { [$0, nextValue()] }
-        return ClientCall(database: Self.database, commands: [command]) { _ in nil }
+        return ClientCall(database: Self.database, commands: [command])
     }
 }

@@ -140,9 +140,7 @@ final class FieldExpiryWorkload {
             switch result.outcome {
             case .reply(let reply):
                 if reply.errorCode != nil {
-                    violations.report(
-                        "answers are those of a store", found: "\(reply) to \(step.command)",
-                        expected: "a valid reply to the command")
+                    violations.reportInvalidReply("\(reply) to \(step.command)")
                 }
                 history.return(id, step.answer(reply), at: result.now.nanoseconds)
             case .notExecuted: history.certainlyNotExecuted(id)

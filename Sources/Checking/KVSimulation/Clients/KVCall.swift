@@ -40,11 +40,20 @@ struct KVCall: Sendable {
         let key = "k\(number)"
         if onlyReads { return KVCall("GET", key, .get) }
         let value = random.next(below: 3) == 0 ? "\(random.next(below: 1000))" : name
+        func set(_ options: KeyValueSetOptions, _ words: [String]) -> KVCall {
+            KVCall("SET", key, .set(Array(value.utf8), options), [value] + words)
+        }
         switch random.next(below: 24) {
         case 0..<6: return KVCall("GET", key, .get)
-        case 6..<9: return KVCall("SET", key, .set(Array(value.utf8)), [value])
-        case 9: return drawConditionalSet(&random, key, value)
-        case 10: return drawLimitedSet(&random, key, value)
+        case 6..<9: return set(KeyValueSetOptions(), [])
+        case 9:
+            let isAbsent = random.isOne(in: 2)
+            let options = KeyValueSetOptions(condition: isAbsent ? .ifAbsent : .ifPresent)
+            return set(options, [isAbsent ? "NX" : "XX"])
+        case 10:
+            let limit = 1 + random.next(below: 3000)
+            return set(
+                KeyValueSetOptions(limit: .to(.after(limit * 1_000_000))), ["PX", "\(limit)"])
         case 11..<15:
             let step = 1 + Int64(random.next(below: 9))
             return KVCall("INCRBY", key, .add(step), ["\(step)"])
@@ -60,23 +69,6 @@ struct KVCall: Sendable {
         case 22: return KVCall("PERSIST", key, .persist)
         default: return KVCall("DEL", key, .delete)
         }
-    }
-
-    private static func drawConditionalSet(
-        _ random: inout SplitMix64, _ key: String, _ value: String
-    ) -> KVCall {
-        let isAbsent = random.next(below: 2) == 0
-        let options = KeyValueSetOptions(condition: isAbsent ? .ifAbsent : .ifPresent)
-        return KVCall(
-            "SET", key, .set(Array(value.utf8), options), [value, isAbsent ? "NX" : "XX"])
-    }
-
-    private static func drawLimitedSet(
-        _ random: inout SplitMix64, _ key: String, _ value: String
-    ) -> KVCall {
-        let limit = 1 + random.next(below: 3000)
-        let options = KeyValueSetOptions(limit: .to(.after(limit * 1_000_000)))
-        return KVCall("SET", key, .set(Array(value.utf8), options), [value, "PX", "\(limit)"])
     }
 
     /// A command of two or three keys.

@@ -155,13 +155,7 @@ final class KVClientUser: SimulatedUser {
                 lives += 1
             }
         }
-        let count = core.outputCount(0)
-        guard count > 0 else { return hasClosed }
-        let bytes = core.withOutput(of: 0) { output in
-            (0..<count).map { output.unsafeLoad(fromByteOffset: $0, as: UInt8.self) }
-        }
-        core.consumeOutput(count, of: 0)
-        turn.send(bytes)
+        if let bytes = core.takeOutput() { turn.send(bytes) }
         return hasClosed
     }
 

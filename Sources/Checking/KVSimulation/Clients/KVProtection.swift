@@ -4,7 +4,7 @@ import RESP
 import Raft
 
 /// What keeps a user's write from taking effect twice when it is sent again.
-enum KVProtection {
+enum KVProtection: Equatable {
     /// Nothing: it is not sent again once it may take effect.
     case none
     /// It gets a number as soon as there is a session.
@@ -13,12 +13,6 @@ enum KVProtection {
     case number(SessionID, UInt64)
     /// `KV.IDEM` under this token.
     case token(String)
-
-    /// Whether it can't be sent before there is a session.
-    var awaitsSession: Bool {
-        if case .awaitsSession = self { return true }
-        return false
-    }
 
     /// Whether it may be sent as often as one likes.
     var isRepeatable: Bool {

@@ -161,7 +161,7 @@ final class KVUser: SimulatedUser {
             return turn.connect(to: member % turn.members)
         }
         state = .talking
-        if open.contains(where: { $0.protection.awaitsSession }), sessions.session == nil {
+        if open.contains(where: { $0.protection == .awaitsSession }), sessions.session == nil {
             say(sessions.opening, .session)
         } else {
             sendCalls()
@@ -175,7 +175,7 @@ final class KVUser: SimulatedUser {
 
     private func sendCalls() {
         for place in open.indices {
-            if open[place].protection.awaitsSession {
+            if open[place].protection == .awaitsSession {
                 open[place].protection = sessions.number() ?? .token(open[place].name)
             }
             if let change = freshness.drawChange() { say(change, .freshness) }
@@ -232,9 +232,7 @@ final class KVUser: SimulatedUser {
             if random.next(below: 2) == 0 { return repeatCall(echo, &turn) }
             // By another member.
             leave(&turn)
-            state = .connecting
-            turn.wake(after: patience)
-            return turn.connect(to: member % turn.members)
+            return send(&turn)
         }
         guard !open.isEmpty else {
             guard let (id, words) = sessions.drawAcknowledged() else { return rest(&turn) }
@@ -263,27 +261,23 @@ final class KVUser: SimulatedUser {
     /// - Returns: Whether the user goes on reading.
     private func take(_ value: Value, _ what: Expected, _ turn: inout UserTurn) -> Bool {
         switch what {
-        case .hello, .freshness: return true
-        case .echo(let echo):
-            compare(value, with: echo)
-            return true
-        case .acknowledged(let id):
-            checkAcknowledged(value, id)
-            return true
+        case .hello, .freshness: break
+        case .echo(let echo): compare(value, with: echo)
+        case .acknowledged(let id): checkAcknowledged(value, id)
         case .session:
             if !sessions.begin(value) {
                 // Then by tokens.
-                for place in open.indices where open[place].protection.awaitsSession {
+                for place in open.indices where open[place].protection == .awaitsSession {
                     open[place].protection = .token(open[place].name)
                 }
             }
             sendCalls()
             flush(&turn)
-            return true
         case .call(let id):
             guard let place = open.firstIndex(where: { $0.id == id }) else { return true }
             return take(value, at: place, &turn)
         }
+        return true
     }
 
     private func take(_ value: Value, at place: Int, _ turn: inout UserTurn) -> Bool {

@@ -33,8 +33,7 @@ final class ColdValueWorkload: CallSource {
             let writes: [[String]] = (0..<count).map { _ in commands.write() }
             return ClientCall(
                 database: Self.database,
-                commands: ClientCall.transaction(writes + [["INCR", Self.version]])
-            ) { _ in nil }
+                commands: ClientCall.transaction(writes + [["INCR", Self.version]]))
         }
         let reads: [[String]] = [["GET", Self.version]] + (0..<count).map { _ in commands.read() }
         return ClientCall(

@@ -1,17 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVGateway
 internal import KVStateMachine
 internal import RESP
 internal import Raft
 internal import RaftSimulation
 
-internal
-    /// Sends commands of the whole command table, one step at a time, and compares the results with a ``ReferenceStore``.
-    ///
-    /// It repeats a step with its token until the step has an outcome. So both stores execute the same commands in the same order.
-    final class CommandTableClient
-{
+/// Sends commands of the whole command table, one step at a time, and compares the results with a ``ReferenceStore``.
+///
+/// It repeats a step with its token until the step has an outcome. So both stores execute the same commands in the same order.
+final class CommandTableClient {
     /// The clusters that it may use.
     var clusters: () -> [ShardedCluster]
     var isActive: Bool = true
@@ -35,15 +32,13 @@ internal
     init(_ cluster: ShardedCluster, random: SplitMix64) {
         (scheduler, violations, self.random) = (cluster.scheduler, cluster.violations, random)
         clusters = { [unowned cluster] in [cluster] }
-        let profile: SimulationProfile = cluster.directory.profile
+        let profile: SimulationProfile = cluster.profile
         var choice: SplitMix64 = random.split("database")
         let selects: Bool =
             profile.has(.databases) && profile.versions.count <= 1 && choice.isOne(in: 2)
         reference = ReferenceStore(database: selects ? DatabaseRoles.ofCommandTable : 0)
         events = EventComparison(reference)
-        planner = StepPlanner(
-            reference, profile,
-            random: random.split("steps"))
+        planner = StepPlanner(reference, profile, random: random.split("steps"))
     }
 
     /// Makes the commands the coverage points of a run. A command counts if its reply is no error, and a write once more if a limit has undone it.
@@ -270,17 +265,15 @@ internal
             return
         }
         for (position, words) in step.commands.enumerated() {
-            let (found, wanted): (Value, Value) = (
-                Value.array(results)[position: position], Value.array(expected)[position: position]
-            )
+            let found: Value = Value.array(results)[position: position]
+            let wanted: Value = Value.array(expected)[position: position]
             comparedCount += 1
             // The order of results depends on scores and revisions, which each group has for itself.
             let isOrdered: Bool =
                 step.query != nil && position == 0 && clusters().first?.groups.map == nil
             guard !(isOrdered ? .exact : ReplyRule(words)).accepts(found, wanted) else { continue }
-            let (left, right): (String, String) = (
-                found.text ?? found.outline, wanted.text ?? wanted.outline
-            )
+            let left: String = found.text ?? found.outline
+            let right: String = wanted.text ?? wanted.outline
             let skipped: Int = max(0, zip(left, right).prefix(while: ==).count - 80)
             return violations.report(
                 "replies equal those of the reference store",
@@ -308,11 +301,8 @@ extension Value {
     }
 
     var isRollback: Bool {
-        if case .error(let text) = self {
-            text.hasSuffix("undone and nothing changed")
-        } else {
-            false
-        }
+        guard case .error(let text) = self else { return false }
+        return text.hasSuffix("undone and nothing changed")
     }
 
     fileprivate var isTemporaryRefusal: Bool {

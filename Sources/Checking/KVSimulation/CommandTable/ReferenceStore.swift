@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVGateway
 internal import RESP
 internal import Raft
 internal import RaftSimulation
@@ -31,7 +30,7 @@ final class ReferenceStore {
 
     /// Reads the state directly, which costs less than a call.
     func query(_ command: [String], in other: UInt8? = nil) -> Value {
-        SettlementChecker(cluster: cluster).query(command, in: other ?? database)
+        cluster.settlement.query(command, in: other ?? database)
     }
 
     func type(of key: String, in other: UInt8? = nil) -> String {

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVGateway
 internal import KVRouting
 internal import KVStateMachine
 internal import RESP
@@ -21,15 +20,11 @@ final class RepairDrill {
 
     /// The coverage points, which show that the drills were not skipped and had an effect.
     var points: [(String, Int)] {
-        let marks: [Int] = cluster.directory.report.valueMarks
-        return ["damaged open files", "a power cut", "a lost majority"].map {
+        ["damaged open files", "a power cut", "a lost majority"].map {
             ($0, counts[$0, default: 0])
         } + [
             ("log repaired by peers", cluster.repairedLogCount),
-            (
-                "value repaired in place",
-                marks.dropFirst(ValueMark.valueRepairedInPlace.rawValue).first ?? 0
-            ),
+            ("value repaired in place", cluster.directory.report.count(of: .valueRepairedInPlace)),
         ]
     }
 
@@ -42,11 +37,7 @@ final class RepairDrill {
         perform("damaged values") { drill, _ in drill.damageValues(use: nil) }
         perform("damaged values in use") { drill, _ in drill.damageValues { self.sendCommands() } }
         for _ in 0..<2 where cluster.groups.map != nil { perform("a lost majority", loseGroup) }
-        SettlementChecker(cluster: cluster).checkKeys()
-    }
-
-    private func owner(of slot: UInt16) -> GroupNumber {
-        cluster.groups.map?.owners[slot].group ?? .directory
+        cluster.settlement.checkKeys()
     }
 
     private func sendCommands() {
@@ -55,19 +46,15 @@ final class RepairDrill {
         client.pause()
     }
 
-    private func settle() -> Bool { SettlementChecker(cluster: cluster).settle() }
-
     private func perform(_ name: String, _ body: (DamageDrill, GroupNumber) -> Void) {
         sendCommands()
-        guard settle() else { return }
-        let group: GroupNumber = owner(of: random.one(of: client.slots))
-        guard
-            let drill = makeDrill(group)
-        else { return }
+        guard cluster.settlement.settle() else { return }
+        let group: GroupNumber = cluster.owner(of: random.one(of: client.slots))
+        guard let drill = makeDrill(group) else { return }
         cluster.scheduler.log("drill in group \(group): \(name)")
         counts[name, default: 0] += 1
         body(drill, group)
-        if settle() { client.compareState() }
+        if cluster.settlement.settle() { client.compareState() }
     }
 
     /// The coordinator of a transaction dies. All groups restart from snapshots that have its locks, and one of them late.
@@ -120,7 +107,7 @@ final class RepairDrill {
         startMove(involving: group)
         // Self-healing would replace a replica that lags.
         let survivor: MemberID? =
-            isBusy || cluster.directory.profile.has(.selfHealing) ? nil : cutOffFollower(of: group)
+            isBusy || cluster.profile.has(.selfHealing) ? nil : cutOffFollower(of: group)
         drill.loseMajority(sparing: survivor)
         cluster.directory.hosting?.drops = nil
         cluster.groups.lose(group)
@@ -136,8 +123,8 @@ final class RepairDrill {
     /// Returns after some steps of the move.
     private func startMove(involving group: GroupNumber) {
         let slot: UInt16 = random.one(of: client.slots)
-        let source: GroupNumber = owner(of: slot)
-        let targets: [GroupNumber] = (cluster.groups.map?.groups ?? []).map(\.id).filter {
+        let source: GroupNumber = cluster.owner(of: slot)
+        let targets: [GroupNumber] = cluster.dataGroupNumbers.filter {
             $0 != source && (source == group || $0 == group)
         }
         guard let target = targets.randomElement(using: &random) else {
@@ -152,7 +139,7 @@ final class RepairDrill {
                 remaining -= 1
             }
         }
-        _ = call(.move(slot, to: target))
+        cluster.call([.move(slot, to: target)], through: random.one(of: cluster.nodeIDs))
         cluster.scheduler.run(for: .seconds(1)) { remaining <= 0 }
     }
 
@@ -177,16 +164,11 @@ final class RepairDrill {
         for _ in 0..<100 where !cluster.scheduler.isOver {
             cluster.scheduler.run(for: .milliseconds(200))
             guard cluster.groups.map?.group(group) != nil else { return }
-            replies = call(["KV.GROUP", "REPAIR", "\(group)", "CONFIRM"])
+            let node: MemberID = random.one(of: cluster.nodeIDs)
+            replies = cluster.call([["KV.GROUP", "REPAIR", "\(group)", "CONFIRM"]], through: node)
         }
         cluster.violations.report(
             "a group without a majority can be repaired", found: "\(replies)",
             expected: "a new group")
-    }
-
-    private func call(_ command: [String]) -> [Value] {
-        let connection: ClientConnection = cluster.connectToAnyNode(&random)
-        defer { connection.close() }
-        return cluster.call([command], on: connection)
     }
 }

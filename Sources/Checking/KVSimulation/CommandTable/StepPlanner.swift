@@ -138,9 +138,8 @@ struct StepPlanner {
                 SampleData.changeDocument(&random)
             }, form: .transaction)
         if random.isOne(in: 4) {
-            (step.form, step.reference) = (
-                .script(["EVAL", CommandStep.undoneScript], declaresAllKeys: true), .undone
-            )
+            step.form = .script(["EVAL", CommandStep.undoneScript], declaresAllKeys: true)
+            step.reference = .undone
         }
         return step
     }
@@ -167,9 +166,8 @@ struct StepPlanner {
         let isField: Bool = random.isOne(in: 2)
         let key: String = drawer.pool.key(
             isField ? "hash" : random.one(of: SampleData.kinds + ["hash", "json"]), &random)
-        let (time, field): (String, String) = (
-            "\(random.number(in: 5...30))", random.one(of: ["n", "tag", "text", "1"])
-        )
+        let time: String = "\(random.number(in: 5...30))"
+        let field: String = random.one(of: ["n", "tag", "text", "1"])
         return refill(key) + [
             CommandStep(
                 commands: [

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVGateway
 internal import KVShipping
 internal import KVStateMachine
 internal import Raft
@@ -93,8 +92,7 @@ final class ChainOperator {
 
     private func finish(_ finished: Change) {
         change = nil
-        nextChange =
-            primary.cluster.scheduler.now + .milliseconds(random.next(below: 600))
+        nextChange = primary.cluster.scheduler.now + .milliseconds(random.next(below: 600))
         // The old primary of a switch then misses the notice.
         if !finished.isForced, primary !== finished.primary, remaining > 0, random.isOne(in: 3) {
             isolated.append(finished.primary)

@@ -147,9 +147,8 @@ final class ChainRun {
             }
         }
         guard old.isInCharge, new.isInCharge else { return }
-        let (before, after): ([String?], [String?]) = (
-            old.formerPrimaries.map(\.cluster), new.formerPrimaries.map(\.cluster)
-        )
+        let before: [String?] = old.formerPrimaries.map(\.cluster)
+        let after: [String?] = new.formerPrimaries.map(\.cluster)
         for former in regions where before.contains(former.id) && !after.contains(former.id) {
             checkStop(of: former, before: new.epoch)
         }
@@ -177,9 +176,8 @@ final class ChainRun {
             // A cluster that has had no answer yet may be electing its leaders.
             var replies: [Value] = []
             for _ in 0..<20 where !scheduler.isOver {
-                let connection: ClientConnection = region.cluster.connectToAnyNode(&random)
-                replies = region.cluster.call(writes, on: connection)
-                connection.close()
+                replies = region.cluster.call(
+                    writes, through: random.one(of: region.cluster.nodeIDs))
                 if replies.contains(where: { $0.integer != nil || $0.errorCode == "READONLY" }) {
                     break
                 }

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVGateway
 internal import KVShipping
-internal import KVStateMachine
 internal import RESP
 internal import Raft
 internal import RaftSimulation
@@ -41,12 +39,10 @@ final class RegionClients {
         retries = (0..<count).map { RetryWorkload(user: Int(epoch) * count + $0, violations) }
         lists = epoch == 1 ? ListWorkload(violations) : nil
         databases =
-            region.cluster.directory.profile.has(.databases)
-                && DatabaseRoles.ofEpochs.contains(epoch)
+            region.cluster.profile.has(.databases) && DatabaseRoles.ofEpochs.contains(epoch)
             ? DatabaseWorkloads(in: UInt8(epoch), userCount: count, region.cluster) : nil
-        (revisions, connections) = (
-            Array(repeating: nil, count: count), Array(repeating: nil, count: count)
-        )
+        revisions = Array(repeating: nil, count: count)
+        connections = Array(repeating: nil, count: count)
     }
 
     func start() {
@@ -75,7 +71,7 @@ final class RegionClients {
         start()
         scheduler.run(for: .milliseconds(200))
         stop()
-        let checker: SettlementChecker = SettlementChecker(cluster: primary.cluster)
+        let checker: SettlementChecker = primary.cluster.settlement
         guard checker.settle() else { return }
         transactions.inspect(called: scheduler.now, now: scheduler.now + .milliseconds(1)) {
             checker.query($1)
@@ -105,10 +101,7 @@ final class RegionClients {
         guard isActive, !regions.isEmpty else { return }
         if connections[user]?.connection.isOpen != true {
             let region: Region = random.one(of: regions)
-            connections[user] = (
-                region,
-                region.cluster.connectToAnyNode(&random)
-            )
+            connections[user] = (region, region.cluster.connectToAnyNode(&random))
         }
         guard let (region, connection) = connections[user] else { return }
         perform(
@@ -126,13 +119,8 @@ final class RegionClients {
                 $0.errorCode != nil && $0.errorCode != "ACKNOWLEDGED"
             }
             let hasFailed: Bool = !result.isComplete || !errors.isEmpty
-            if hasFailed && isHealed
-                || errors.contains(where: AcceptedErrors.ofCalls.rejects)
-            {
-                violations.report(
-                    "clients get errors only for a cause",
-                    found: "\(errors) for \(call.commands[0])",
-                    expected: "a reply, or during faults an error that allows a retry")
+            if hasFailed && isHealed || errors.contains(where: AcceptedErrors.ofCalls.rejects) {
+                violations.reportUnexplainedError("\(errors) for \(call.commands[0])")
             }
             if !hasFailed { answeredCount += 1 }
             if let next = call.finish(result), connection.isOpen {
@@ -144,8 +132,7 @@ final class RegionClients {
     }
 
     private func draw(_ user: Int, usesAnyKeys: Bool) -> ClientCall {
-        let context: CallContext = CallContext(
-            user: user, clientID: 0, monitor: nil, now: scheduler.now)
+        let context: CallContext = CallContext(user: user, now: scheduler.now)
         let tags: [String] = ShardedWorkloads.tags.shuffled(using: &random)
         guard usesAnyKeys else { return transactions.callWithOneKey(context, &random).call }
         if let databases, random.isOne(in: 3) { return databases.call(context, &random) }
@@ -158,12 +145,8 @@ final class RegionClients {
         case 7, 8:
             // These fill the logs, become cold, and expire.
             let value: String = String(repeating: "x", count: random.one(of: [100, 1000, 6000]))
-            return ClientCall(
-                database: 0,
-                commands: [
-                    ["SET", "large" + tags[0], value, "PX", "\(random.number(in: 1...2000))"]
-                ]
-            ) { _ in nil }
+            let ttl: Int = random.number(in: 1...2000)
+            return ClientCall(commands: [["SET", "large" + tags[0], value, "PX", "\(ttl)"]])
         case 9, 10: return transactions.callWithOneKey(context, &random).call
         case 11, 12: return transactions.callWithRegisters(context, &random)
         case _: return transactions.call(context, &random)
@@ -171,15 +154,9 @@ final class RegionClients {
     }
 
     private func revise(_ user: Int) -> ClientCall {
-        let key: String = "revised:\(user)"
-        return ClientCall(database: 0, commands: [["INCR", key], ["KV.REVISION", key]]) {
-            [unowned self] result in
-            guard result.isComplete, result.replies[0].integer != nil,
-                let new = result.replies[1].integer
-            else { return nil }
+        ClientCall.revise("revised:\(user)") { [unowned self] new in
             checkRevision(new, after: revisions[user]?.upperBound ?? 0)
             revisions[user] = min(new, revisions[user]?.lowerBound ?? new)...new
-            return nil
         }
     }
 

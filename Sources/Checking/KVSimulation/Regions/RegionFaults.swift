@@ -41,7 +41,7 @@ final class RegionFaults {
         cluster.directory.plan(schedule)
         link.startFaults(for: duration)
         admin.start()
-        if cluster.directory.profile.has(.unmountedVolumes) { volumes.start(within: 500..<3000) }
+        if cluster.profile.has(.unmountedVolumes) { volumes.start(within: 500..<3000) }
     }
 
     /// Takes a committed step of a standby.
@@ -64,7 +64,7 @@ final class RegionFaults {
 
     /// The steps of one history mean nothing in the next.
     private func forgetSteps() {
-        guard cluster.directory.profile.has(.lateSteps) else { return }
+        guard cluster.profile.has(.lateSteps) else { return }
         lateSteps = LateSteps(cluster, random: SplitMix64(seed: random.next()))
         lateSteps?.addsStamps = true
     }

@@ -31,9 +31,8 @@ final class RegionRun {
         let first: ShardedCluster = ShardedCluster(on: hosts, .draw(random.split("A"), profile))
         let second: ShardedCluster = ShardedCluster(
             on: hosts.addCluster("B", seed: seed, profile: other), .draw(random.split("B"), other))
-        (second.settings.groupCount, second.settings.region.primaryAddresses) = (
-            1, ["primary:6379"]
-        )
+        second.settings.groupCount = 1
+        second.settings.region.primaryAddresses = ["primary:6379"]
         regions = [Region("A", first), Region("B", second)]
         ClockChecker.link(regions.map(\.cluster.groups.clocks))
         checkers = zip(regions, regions.reversed()).map(RegionChecker.init)
@@ -68,9 +67,8 @@ final class RegionRun {
     private var violations: Violations { regions[0].cluster.violations }
 
     private func start() {
-        let (first, second): (ShardedCluster, ShardedCluster) = (
-            regions[0].cluster, regions[1].cluster
-        )
+        let first: ShardedCluster = regions[0].cluster
+        let second: ShardedCluster = regions[1].cluster
         first.directory.start()
         second.directory.start()
         first.directory.withCalmNetwork {
@@ -155,8 +153,7 @@ final class RegionRun {
         for fault in faults { fault.link.latency = 600 }
         // A member whose disk was full looks for free space once a second.
         run(for: .seconds(1)) { false }
-        guard SettlementChecker(cluster: primary.cluster).settle(within: profile.settlingTime)
-        else { return }
+        guard primary.cluster.settlement.settle(within: profile.settlingTime) else { return }
         let isCompared: Bool = table?.clusters().isEmpty == false
         table?.clusters = { isCompared ? [primary.cluster] : [] }
         periods.last?.finish(on: primary)

@@ -10,25 +10,19 @@ extension GatewayOptions {
         var options = GatewayOptions()
         // The programs of a world differ in something else than the commands they know.
         options.machineVersion = KVStore.machineVersions.upperBound
-        if random.next(below: 4) == 0 { options.maximumPipeline = Int(1 + random.next(below: 4)) }
-        if random.next(below: 4) == 0 { options.maximumLogReads = Int(1 + random.next(below: 3)) }
-        if random.next(below: 4) == 0 {
-            options.maximumOutputBytes = Int(1 + random.next(below: 200))
-        }
-        if random.next(below: 4) == 0 {
-            options.maximumInFlightBytes = Int(1 + random.next(below: 500))
-        }
-        if random.next(below: 4) == 0 {
-            options.maximumUnreadBytes = Int(1 + random.next(below: 100))
-        }
+        if random.isOne(in: 4) { options.maximumPipeline = random.number(in: 1...4) }
+        if random.isOne(in: 4) { options.maximumLogReads = random.number(in: 1...3) }
+        if random.isOne(in: 4) { options.maximumOutputBytes = random.number(in: 1...200) }
+        if random.isOne(in: 4) { options.maximumInFlightBytes = random.number(in: 1...500) }
+        if random.isOne(in: 4) { options.maximumUnreadBytes = random.number(in: 1...100) }
         var memory = random.split("memory")
-        if memory.next(below: 4) == 0 {
+        if memory.isOne(in: 4) {
             // Values are sent from where they lie, and what is long goes one by one.
-            options.clientMemory = Int(1000 + memory.next(below: 8000))
-            options.assuredBytes = Int(1 + memory.next(below: 200))
+            options.clientMemory = memory.number(in: 1000...8999)
+            options.assuredBytes = memory.number(in: 1...200)
         }
         // Parts of a turn's commands then have fates of their own.
-        if random.next(below: 2) == 0 { options.chunkBytes = Int(1 + random.next(below: 200)) }
+        if random.isOne(in: 2) { options.chunkBytes = random.number(in: 1...200) }
         var reads: SplitMix64 = random.split("long reads")
         if reads.isOne(in: 3) { options.longReads.shorten(&reads) }
         var overflow: SplitMix64 = random.split("overflow")

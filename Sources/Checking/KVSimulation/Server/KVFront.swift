@@ -3,6 +3,7 @@
 import KVGateway
 import KVStateMachine
 import Linearizability
+import RESP
 import Raft
 import RaftSimulation
 
@@ -144,7 +145,10 @@ final class KVFront: SimulatedFront<VersionedStore> {
             history.call(client: -1, .one(Array($0.utf8), .get), at: called.nanoseconds)
         }
         for (key, read) in zip(keys, reads) {
-            let answer = value(of: key, in: 0, of: machine).map(KeyValueAnswer.value) ?? .null
+            var answer = KeyValueAnswer.null
+            if case .bulk(let value) = machine.store.query(0, ["GET", key]) {
+                answer = .value(value)
+            }
             history.return(read, answer, at: now.nanoseconds)
         }
         workloads.inspect(called: called, now: now) { machine.store.query($0, $1) }
@@ -153,21 +157,12 @@ final class KVFront: SimulatedFront<VersionedStore> {
             let database = Self.database(of: teller)
             var numbers: [Int64] = []
             for key in Self.accounts + [KVTransfers.key(of: teller)] {
-                let text = value(of: key, in: database, of: machine) ?? []
-                numbers.append(Int64(String(decoding: text, as: UTF8.self)) ?? 0)
+                let text = machine.store.query(database, ["GET", key]).text
+                numbers.append(text.flatMap { Int64($0) } ?? 0)
             }
             check(transfers: numbers.removeLast(), of: teller)
             check(balances: numbers)
         }
-    }
-
-    private func value(
-        of key: String, in database: UInt8, of machine: borrowing VersionedStore
-    ) -> [UInt8]? {
-        guard let get = try? KVCommand([Array("GET".utf8), Array(key.utf8)], database: database),
-            case .bytes(let value) = machine.store.answer(get)
-        else { return nil }
-        return value
     }
 
     override func verdict() -> SimulationFailure? {

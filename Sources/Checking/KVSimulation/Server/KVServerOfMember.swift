@@ -2,7 +2,6 @@
 
 import KVControl
 import KVGateway
-import KVStateMachine
 import Raft
 import RaftSimulation
 

@@ -59,7 +59,7 @@ final class BusyLeaderRun {
         }
         clients[0].isWriter = true
         for client in clients { client.start() }
-        cluster.scheduler.run(for: cluster.directory.profile.duration)
+        cluster.scheduler.run(for: cluster.profile.duration)
         if before == nil || term != before || clients[0].answeredCount == 0 {
             cluster.violations.report(
                 "a leader that is slow only because of its clients stays, and takes writes",
@@ -69,9 +69,9 @@ final class BusyLeaderRun {
         var result: ScriptResult = ScriptResult()
         result.acknowledged = clients.reduce(0) { $0 + $1.answeredCount }
         result.totals = [("writes", clients[0].answeredCount)]
-        let loads: ArraySlice<Int> = cluster.directory.report.valueMarks.dropFirst(
-            ValueMark.applyAwaitedLoad.rawValue)
-        result.points = [("applyAwaitedLoad", loads.first ?? 0)]
+        result.points = [
+            ("applyAwaitedLoad", cluster.directory.report.count(of: .applyAwaitedLoad))
+        ]
         return result
     }
 

@@ -48,7 +48,7 @@ package final class ScaleRun {
     /// Joins nodes, adds 8 groups for every 3 of them, rebalances, and measures.
     /// - Returns: nil if a property was violated.
     package func grow(to nodeCount: Int) -> Row? {
-        let (scheduler, checker) = (cluster.scheduler, SettlementChecker(cluster: cluster))
+        let (scheduler, checker) = (cluster.scheduler, cluster.settlement)
         for number in cluster.nodeIDs.count..<nodeCount {
             cluster.callUntilServed([["KV.MEMBER", "ADD", "joined-\(number):7000"]])
             scheduler.run(for: .seconds(10)) { cluster.groups.map?.nodes.count == number + 1 }

@@ -60,8 +60,7 @@ package final class ShardedRun {
         isCalm =
             schedule.isEmpty && profile.network == NetworkProfile()
             && ![Hazard.aimedFaults, .carelessOperator, .unmountedVolumes, .clockCorrections]
-                .contains(
-                    where: profile.has)
+                .contains(where: profile.has)
         workloads = ShardedWorkloads(cluster, isCalm: isCalm, random: random.split("clients"))
         admin = ClusterOperator(cluster, random: random.split("operator"))
         aimedFaults = AimedFaults(cluster, random: random.split("faults"))
@@ -107,10 +106,12 @@ package final class ShardedRun {
             if random.isOne(in: 2) { workloads.interruptWatcher() }
         }
         if !cluster.scheduler.isOver { heal() }
-        if cluster.replication.hasOverspentBudget { cluster.findings.endRun() }
-        if SettlementChecker(cluster: cluster).settle(
-            within: profile.settlingTime)
-        {
+        if cluster.replication.hasOverspentBudget {
+            // The cluster cannot be expected to settle, so check only the histories.
+            workloads.checkHistories()
+            cluster.scheduler.stop()
+        }
+        if cluster.settlement.settle(within: profile.settlingTime) {
             if profile.has(.eviction) { liftMemoryLimit() }
             for client in clients { client.finish() }
             workloads.finish()
@@ -136,7 +137,6 @@ package final class ShardedRun {
     }
 
     private func start() {
-        cluster.findings.beforeEnding = { [unowned workloads] in workloads.checkHistories() }
         cluster.findings.hasLongReads = profile.has(.longReads)
         cluster.scheduler.log("\(cluster.settings)")
         cluster.directory.start()
@@ -200,17 +200,14 @@ package final class ShardedRun {
             cluster.callUntilServed([["CONFIG", "SET", "maxmemory", "0"]], through: node)
         }
         cluster.scheduler.run(for: .seconds(1))
-        SettlementChecker(cluster: cluster).settle(within: profile.settlingTime)
+        cluster.settlement.settle(within: profile.settlingTime)
     }
 
     private var result: ScriptResult {
-        let (report, groups): (SimulationReport, GroupChecker) = (
-            cluster.directory.report, cluster.groups
-        )
+        let report: SimulationReport = cluster.directory.report
+        let groups: GroupChecker = cluster.groups
         if groups.releasedCount > 0 { cluster.findings.exercise(.sharding) }
-        if report.valueMarks.dropFirst(ValueMark.valuesLoaded.rawValue).first ?? 0 > 0 {
-            cluster.findings.exercise(.coldValues)
-        }
+        if report.count(of: .valuesLoaded) > 0 { cluster.findings.exercise(.coldValues) }
         var result: ScriptResult = cluster.findings.result
         result.acknowledged = workloads.answeredCount
         result.totals = [

@@ -36,8 +36,7 @@ final class SharedStreamWorkload {
                 ["DEL", key], ["SET", key, "text"], ["XGROUP", "DESTROY", key, Self.group],
             ])
             let again = ClientCall(
-                database: Self.database, commands: [["DEL", key], Self.createGroup(key)]
-            ) { _ in nil }
+                database: Self.database, commands: [["DEL", key], Self.createGroup(key)])
             // The waiters stay without their group for a moment.
             return ClientCall(
                 database: Self.database, commands: [removal, ["PING"]], gap: .milliseconds(400)
@@ -67,7 +66,7 @@ final class SharedStreamWorkload {
     func read(
         _ target: WaitTarget, milliseconds: UInt64, _ context: CallContext,
         _ random: inout SplitMix64
-    ) -> (Wait, (CallResult) -> ClientCall?) {
+    ) -> (Wait, (CallResult, PopEvidence?) -> ClientCall?) {
         let readsBoth = target.key != Self.transientKey && random.isOne(in: 3)
         let keys = readsBoth ? Self.keys.shuffled(using: &random) : [target.key]
         let isGroup = target.kind == .group
@@ -90,7 +89,7 @@ final class SharedStreamWorkload {
         let claims = random.isOne(in: 4)
         return (
             wait,
-            { [self] result in
+            { [self] result, _ in
                 guard case .reply(let reply) = result.outcome, reply != .null else { return nil }
                 if mayFail, reply.errorCode == "NOGROUP" || reply.errorCode == "WRONGTYPE" {
                     return nil

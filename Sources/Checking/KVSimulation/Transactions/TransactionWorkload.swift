@@ -94,12 +94,8 @@ final class TransactionWorkload {
         let only: Operation = operation(
             on: random.one(of: nextKeys()), isRead: !random.isOne(in: 3))
         let tag: String = only.key.firstIndex(of: "{").map { String(only.key[$0...]) } ?? only.key
-        return (
-            tag,
-            execute(
-                [only.command], [only], begin(context.user, at: context.now),
-                split: { .array([$0]) }, then: { _ in nil })
-        )
+        let begun: RecordedTransaction = begin(context.user, at: context.now)
+        return (tag, execute([only.command], [only], begun, split: { .array([$0]) }))
     }
 
     /// `MGET` or `MSET`.
@@ -112,7 +108,7 @@ final class TransactionWorkload {
             [isRead ? "MGET" : "MSET"] + operations.flatMap { $0.command.dropFirst() }
         return execute(
             [command], operations, begin(context.user, at: context.now),
-            split: { isRead ? $0 : .array([$0, $0]) }, then: { _ in nil })
+            split: { isRead ? $0 : .array([$0, $0]) })
     }
 
     private func nextKeys() -> [String] {
@@ -166,7 +162,7 @@ final class TransactionWorkload {
         return ClientCall(database: database, commands: commands) { [self] result in
             guard result.isComplete else { return nil }
             guard result.replies.allSatisfy({ $0.outcome == .reply($0) }) else {
-                return ClientCall(database: database, commands: [["UNWATCH"]]) { _ in nil }
+                return ClientCall(database: database, commands: [["UNWATCH"]])
             }
             var transaction = begun
             transaction.steps = steps(of: reads, .array(Array(result.replies.dropFirst())))
@@ -178,7 +174,7 @@ final class TransactionWorkload {
     private func execute(
         _ commands: [[String]], _ operations: [Operation], _ begun: RecordedTransaction,
         split: @escaping (Value) -> Value = { $0 },
-        then next: @escaping (MonotonicTime) -> ClientCall?
+        then next: @escaping (MonotonicTime) -> ClientCall? = { _ in nil }
     ) -> ClientCall {
         ClientCall(database: database, commands: commands) { [self] result in
             var transaction = begun

@@ -17,8 +17,7 @@ extension ClientCall {
     private func then(_ commands: [[String]]) -> ClientCall {
         var call = self
         call.finish = { [finish, database] result in
-            finish(result)?.then(commands)
-                ?? ClientCall(database: database, commands: commands) { _ in nil }
+            finish(result)?.then(commands) ?? ClientCall(database: database, commands: commands)
         }
         return call
     }

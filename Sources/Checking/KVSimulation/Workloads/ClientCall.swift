@@ -6,7 +6,7 @@ import RaftSimulation
 
 /// A pipeline of commands that a ``WorkloadUser`` sends, and the handler of its replies.
 struct ClientCall {
-    var database: UInt8
+    var database: UInt8 = 0
     var commands: [[String]]
     /// The time between two commands; nil to send all at once.
     var gap: Interval?
@@ -15,11 +15,20 @@ struct ClientCall {
     /// True if an earlier attempt with the same token or sequence number has failed.
     var isRetry: Bool = false
     /// Takes the result, and may return a call to make next on the same connection.
-    var finish: (CallResult) -> ClientCall?
+    var finish: (CallResult) -> ClientCall? = { _ in nil }
 
     /// Wraps commands in `MULTI` and `EXEC`.
     static func transaction(_ commands: [[String]]) -> [[String]] {
         [["MULTI"]] + commands + [["EXEC"]]
+    }
+
+    /// Writes a key and reads its revision. It calls `check` if both commands have succeeded.
+    static func revise(_ key: String, check: @escaping (_ revision: Int64) -> Void) -> ClientCall {
+        ClientCall(commands: [["INCR", key], ["KV.REVISION", key]]) { result in
+            guard result.isComplete, result.replies[0].integer != nil else { return nil }
+            if let revision = result.replies[1].integer { check(revision) }
+            return nil
+        }
     }
 }
 
@@ -44,15 +53,23 @@ struct CallResult {
         guard isComplete, let last = replies.last else { return .unknown }
         return last.outcome
     }
+
+    /// True if every command has a reply, and none is an error.
+    var hasSucceeded: Bool { isComplete && replies.allSatisfy { $0.errorCode == nil } }
+
+    /// The outcome of one command of the pipeline.
+    func outcome(at position: Int) -> Outcome {
+        position < replies.count ? replies[position].outcome : .unknown
+    }
 }
 
 /// The connection on which a call is about to be sent.
 struct CallContext {
     let user: Int
     /// The connection's `CLIENT ID`.
-    let clientID: UInt64
+    var clientID: UInt64 = 0
     /// The monitor of the server at the other end.
-    let monitor: WaitMonitor?
+    var monitor: WaitMonitor?
     let now: MonotonicTime
 }
 
@@ -76,6 +93,13 @@ final class Violations {
         report(
             "answers are those of a store", found: found, expected: "a valid reply to the command")
     }
+
+    /// Reports an error or a missing reply that no fault explains.
+    func reportUnexplainedError(_ found: String) {
+        report(
+            "clients get errors only for a cause", found: found,
+            expected: "a reply, or during faults an error that allows a retry")
+    }
 }
 
 extension Value {
@@ -87,6 +111,11 @@ extension Value {
 
     /// What this reply to a ``ClientCall`` says about its command.
     var outcome: CallResult.Outcome { AcceptedErrors.ofCalls.outcome(of: self) }
+
+    /// True for the error of a script that has met the memory limit.
+    var isScriptOutOfMemory: Bool {
+        errorCode == "OOM" && text?.split(separator: " ").contains("script:") == true
+    }
 
     /// The texts of an array's elements.
     var texts: [String] { elements?.map(\.outline) ?? [] }

@@ -16,9 +16,7 @@ extension KVStore {
             preconditionFailure("invalid command \(command): \(error)")
         }
     }
-}
 
-extension KVStore {
     /// The reply to `FT.SEARCH`, as if this were the only group.
     borrowing func search(_ arguments: [String]) -> Value {
         let reply: Value = query(0, ["FT.SEARCH"] + arguments)

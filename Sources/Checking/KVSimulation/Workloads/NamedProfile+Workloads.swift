@@ -15,6 +15,18 @@ extension NamedProfile {
             ]
     }
 
+    /// A profile that draws like this one, and then changes the result.
+    func variant(
+        _ name: String, summary: String,
+        change: @escaping @Sendable (inout SimulationProfile, _ seed: UInt64) -> Void
+    ) -> NamedProfile {
+        NamedProfile(name, summary: summary) { [draw] seed in
+            var profile: SimulationProfile = draw(seed)
+            change(&profile, seed)
+            return profile
+        }
+    }
+
     private var addingWorkloads: NamedProfile {
         NamedProfile(name, summary: summary) { [draw] seed in
             var profile = draw(seed)
@@ -39,19 +51,17 @@ extension NamedProfile {
     }
 
     private static var tieredWithWorkloads: NamedProfile {
-        NamedProfile(tiered.name, summary: tiered.summary) { [draw = tiered.addingWorkloads.draw] in
-            var profile: SimulationProfile = draw($0)
+        tiered.addingWorkloads.variant(tiered.name, summary: tiered.summary) { profile, _ in
             profile.clients.exceedCaches = true
             // The state is several times as large as in other runs.
             profile.options.snapshotPartBytes = max(profile.options.snapshotPartBytes, 800)
-            return profile
         }
     }
 
     private static var damagedValues: NamedProfile {
-        NamedProfile("damaged-values", summary: "like tiered, with damaged values on a majority") {
-            [draw = tieredWithWorkloads.draw] seed in
-            var profile: SimulationProfile = draw(seed)
+        tieredWithWorkloads.variant(
+            "damaged-values", summary: "like tiered, with damaged values on a majority"
+        ) { profile, seed in
             var random: SplitMix64 = SplitMix64(seed: seed).split("damaged values")
             (profile.members, profile.spares) = (max(3, profile.members), 0)
             // Drills damage other files, or change the members.
@@ -72,7 +82,6 @@ extension NamedProfile {
             if random.isOne(in: 3) {
                 profile.faults.lasting = Delay(.milliseconds(20), .seconds(8))
             }
-            return profile
         }
     }
 

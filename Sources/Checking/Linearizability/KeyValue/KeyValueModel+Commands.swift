@@ -74,20 +74,9 @@ extension KeyValueModel {
 
     /// The number that a text is: decimal, of 64 bits, in the one way in which it can be written.
     static func integer(_ text: [UInt8]) -> Int64? {
-        guard let first = text.first, text.count <= 20 else { return nil }
-        let isNegative = first == UInt8(ascii: "-")
-        let digits = text[(isNegative ? 1 : 0)...]
-        guard let leading = digits.first else { return nil }
-        if leading == UInt8(ascii: "0") { return text.count == 1 ? 0 : nil }
-        var number: Int64 = 0
-        for digit in digits {
-            guard (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(digit) else { return nil }
-            let value = Int64(digit - UInt8(ascii: "0"))
-            let (product, isProductTooLarge) = number.multipliedReportingOverflow(by: 10)
-            let (sum, isSumTooLarge) = product.addingReportingOverflow(isNegative ? -value : value)
-            if isProductTooLarge || isSumTooLarge { return nil }
-            number = sum
+        guard text.count <= 20, let number = Int64(String(decoding: text, as: UTF8.self)) else {
+            return nil
         }
-        return number
+        return Self.text(number) == text ? number : nil
     }
 }

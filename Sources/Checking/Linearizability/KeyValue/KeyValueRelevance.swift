@@ -57,16 +57,8 @@ struct KeyValueRelevance: Sendable {
     /// Whether some value that was seen begins with this one: the first that does not precede it
     /// does, or none.
     private func beginsSeen(_ value: [UInt8]) -> Bool {
-        var range = seen.indices
-        while !range.isEmpty {
-            let middle = range.lowerBound + range.count / 2
-            if seen[middle].lexicographicallyPrecedes(value) {
-                range = (middle + 1)..<range.upperBound
-            } else {
-                range = range.lowerBound..<middle
-            }
-        }
-        return range.lowerBound < seen.count && seen[range.lowerBound].starts(with: value)
+        let index = seen.partitionIndex { !$0.lexicographicallyPrecedes(value) }
+        return index < seen.count && seen[index].starts(with: value)
     }
 
     /// Whether a byte may stand in a number.

@@ -53,17 +53,11 @@ struct Calls<M: Model> {
         self.known = known
         unknown = unknownPlaces.map { operations[$0] }
         var latest: [M.Input: Int] = [:]
-        var twin: [Int] = []
-        for (index, operation) in unknown.enumerated() {
+        twin = unknown.enumerated().map { index, operation in
             // One that has to keep an order cannot stand in for another.
-            guard operation.sequence == nil else {
-                twin.append(-1)
-                continue
-            }
-            twin.append(latest[operation.input] ?? -1)
-            latest[operation.input] = index
+            guard operation.sequence == nil else { return -1 }
+            return latest.updateValue(index, forKey: operation.input) ?? -1
         }
-        self.twin = twin
         sequences = Sequences(known, unknown, isRead: isRead)
         var dependents = Array(repeating: [Int](), count: operations.count)
         let sources = model.sources(operations)

@@ -73,19 +73,11 @@ struct FailedConfigurations {
     }
 
     private func isEqual(_ entry: Int, _ known: Known, _ bits: borrowing BitSet) -> Bool {
-        var place = entry
-        for index in known.words {
-            if entries[place] != bits.words[index] { return false }
-            place += 1
-        }
-        return true
+        entries[entry..<entry + known.words.count] == bits.words[known.words]
     }
 
     private func isSubset(_ entry: Int, _ unknown: [UInt64], _ offset: Int) -> Bool {
-        for index in 0..<unknownWords where entries[entry + index] & ~unknown[offset + index] != 0 {
-            return false
-        }
-        return true
+        (0..<unknownWords).allSatisfy { entries[entry + $0] & ~unknown[offset + $0] == 0 }
     }
 
     private static func hash(_ known: Known, _ state: Int) -> UInt64 {

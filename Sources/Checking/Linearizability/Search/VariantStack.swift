@@ -51,16 +51,11 @@ struct VariantStack {
     /// Whether the last variant can do nothing that one of its frame cannot.
     func lastIsCovered(since start: Int) -> Bool {
         let last = count - 1
-        for other in start..<last where states[other] == states[last] {
-            var isSubset = true
-            for index in 0..<width
-            where sets[other * width + index] & ~sets[last * width + index] != 0 {
-                isSubset = false
-                break
-            }
-            if isSubset { return true }
-        }
-        return false
+        return (start..<last).contains { states[$0] == states[last] && isSubset($0, of: last) }
+    }
+
+    private func isSubset(_ variant: Int, of other: Int) -> Bool {
+        (0..<width).allSatisfy { sets[variant * width + $0] & ~sets[other * width + $0] == 0 }
     }
 
     mutating func removeLast(to count: Int) {

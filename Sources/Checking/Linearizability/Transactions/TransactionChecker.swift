@@ -23,11 +23,11 @@ public enum TransactionChecker {
 
         var graph: DependencyGraph = DependencyGraph(transactionCount: transactions.count)
         graph.addRealTimeOrder(of: transactions) { index.tookEffect($0) }
-        for key in index.keys.indices {
-            if index.keys[key].isList == true {
-                ListAnalysis(index, key: key).run(&graph, &findings)
+        for key in index.keys {
+            if key.isList == true {
+                ListAnalysis(index: index, key: key).run(&graph, &findings)
             } else {
-                RegisterAnalysis(index, key: key).run(&graph, &findings)
+                RegisterAnalysis(index: index, key: key).run(&graph, &findings)
             }
         }
         var search: CycleSearch = CycleSearch(graph)

@@ -28,27 +28,16 @@ enum NodeCoveragePoint: CaseIterable {
 
 /// Owns what one run has reached: features and coverage points.
 final class Findings {
-    /// Runs the checks that need no settled cluster.
-    var beforeEnding: (() -> Void)?
     /// Selects the coverage points that the run reports.
     var hasLongReads: Bool = false
 
-    private let scheduler: Scheduler
     private var exercised: Set<Feature> = []
     private var counts: [NodeCoveragePoint: Int] = [:]
-
-    init(_ scheduler: Scheduler) { self.scheduler = scheduler }
 
     /// Notes that a feature has had an effect that a checker has seen.
     func exercise(_ feature: Feature) { exercised.insert(feature) }
 
     func reach(_ point: NodeCoveragePoint) { counts[point, default: 0] += 1 }
-
-    /// Ends a run whose cluster cannot be expected to settle.
-    func endRun() {
-        beforeEnding.take()?()
-        scheduler.stop()
-    }
 
     var result: ScriptResult {
         var result: ScriptResult = ScriptResult()
@@ -58,4 +47,9 @@ final class Findings {
         result.features = Feature.allCases.map { ($0.rawValue, exercised.contains($0)) }
         return result
     }
+}
+
+extension SimulationReport {
+    /// How often the run has reached a coverage point of cold values. A run without them has no counts.
+    func count(of mark: ValueMark) -> Int { valueMarks.dropFirst(mark.rawValue).first ?? 0 }
 }

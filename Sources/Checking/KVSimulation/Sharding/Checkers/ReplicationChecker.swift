@@ -70,7 +70,7 @@ final class ReplicationChecker {
 
     private func checkRemoval(of node: MemberID) {
         cluster.findings.reach(.nodeRemoved)
-        for group in cluster.groups.map?.groups.map(\.id) ?? [] {
+        for group in cluster.dataGroupNumbers {
             let nodes: [MemberID] = voters(of: group).map(\.node)
             let remaining: [MemberID] = nodes.filter(cluster.nodeIDs.contains)
             let running: [MemberID] = remaining.filter { !isLongDown($0) }

@@ -8,10 +8,8 @@ internal import RESP
 internal import Raft
 internal import RaftSimulation
 
-internal
-    /// Decides whether a cluster has carried out its plan and cleaned up after it. It owns nothing.
-    struct SettlementChecker
-{
+/// Decides whether a cluster has carried out its plan and cleaned up after it. It owns nothing.
+struct SettlementChecker {
     let cluster: ShardedCluster
 
     private static var databases: Range<UInt8> { 0..<UInt8(KVStore.databaseCount) }
@@ -35,8 +33,7 @@ internal
 
     func query(_ command: [String], in database: UInt8) -> Value {
         let slot: UInt16 = DatabaseKey(Array(command[1].utf8), in: database).slot
-        let owner: GroupNumber = cluster.groups.map?.owners[slot].group ?? .directory
-        return query(database, command, in: owner)
+        return query(database, command, in: cluster.owner(of: slot))
     }
 
     private func query(_ database: UInt8, _ command: [String], in group: GroupNumber) -> Value {
@@ -145,8 +142,7 @@ internal
         let members: [MemberID] = leader.configuration?.members.map(\.id) ?? []
         let behind: ReplicaServer? = cluster.replicas(of: group).first {
             members.contains($0.name.member)
-                && ($0.appliedIndex < leader.lastIndex
-                    || $0.backEnd?.isServing != true)
+                && ($0.appliedIndex < leader.lastIndex || $0.backEnd?.isServing != true)
         }
         return behind.map { "\($0) has not caught up" }
     }

@@ -165,6 +165,14 @@ extension ShardedCluster {
         return replies ?? []
     }
 
+    /// Sends a pipeline over a new proxy connection, and closes that after the replies.
+    @discardableResult
+    func call(_ commands: [[String]], in database: UInt8 = 0, through node: MemberID) -> [Value] {
+        let connection: ClientConnection = connect(to: node)
+        defer { connection.close() }
+        return call(commands, in: database, on: connection)
+    }
+
     /// Sends a pipeline over new proxy connections until all of its commands have succeeded, for at most 20 seconds.
     ///
     /// A retry starts at the first failed command. With tiny send queues, a long pipeline may never finish in one timeout.
@@ -175,9 +183,8 @@ extension ShardedCluster {
         let end: MonotonicTime = scheduler.now + .seconds(20)
         var (served, replies): ([Value], [Value]) = ([], [])
         while scheduler.now < end, !scheduler.isOver {
-            let connection: ClientConnection = connect(to: node ?? nodeIDs[0])
-            replies = call(Array(commands.dropFirst(served.count)), in: database, on: connection)
-            connection.close()
+            let rest: [[String]] = Array(commands.dropFirst(served.count))
+            replies = call(rest, in: database, through: node ?? nodeIDs[0])
             served += replies.prefix { $0.errorCode == nil }
             if served.count == commands.count { return served }
             scheduler.run(for: .milliseconds(50))

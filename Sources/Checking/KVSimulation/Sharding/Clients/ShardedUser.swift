@@ -30,7 +30,7 @@ final class ShardedUser {
         self.workloads = workloads
         self.random = random
         kind =
-            number % 2 == 0 || number > 1 && !cluster.directory.profile.has(.singleSlotCalls)
+            number % 2 == 0 || number > 1 && !cluster.profile.has(.singleSlotCalls)
             ? .proxy : .client
     }
 
@@ -92,11 +92,7 @@ final class ShardedUser {
                 continue
             }
             // A script may have met a limit during the faults. That is then its recorded reply.
-            if call.isRetry, code == "OOM",
-                reply.text?.split(separator: " ").contains("script:") == true
-            {
-                continue
-            }
+            if call.isRetry, reply.isScriptOutOfMemory { continue }
             if code == "MOVED", kind == .client, call.database == 0 {
                 routes[tag] = reply.text?.split(separator: ":").last.flatMap { UInt64($0) }.flatMap
                 { MemberID($0) }
@@ -111,10 +107,8 @@ final class ShardedUser {
         }
         (home, routes[tag]) = (nil, nil)
         if isForbidden || workloads.phase == .healed {
-            cluster.violations.report(
-                "clients get errors only for a cause",
-                found: "\(failure) for \(call.commands[0]) on node \(connection.node)",
-                expected: "a reply, or during faults an error that allows a retry")
+            cluster.violations.reportUnexplainedError(
+                "\(failure) for \(call.commands[0]) on node \(connection.node)")
         }
         return false
     }

@@ -41,7 +41,7 @@ final class SwiftClientWorkload: FeatureClient {
     }
 
     override func verify(on connection: ClientConnection) {
-        lists.check(SettlementChecker(cluster: cluster).query)
+        lists.check(cluster.settlement.query)
     }
 
     private func submit(_ id: UInt64) {
@@ -76,17 +76,8 @@ final class SwiftClientWorkload: FeatureClient {
     private func perform() {
         while let actions = core?.takeActions(), !actions.isEmpty { actions.forEach(perform) }
         generations.timer += 1
-        guard let count = core?.outputCount(0), let deadline = core?.nextDeadline else { return }
-        if count > 0,
-            let bytes = core?.withOutput(
-                of: 0,
-                { output in
-                    (0..<count).map { output.unsafeLoad(fromByteOffset: $0, as: UInt8.self) }
-                })
-        {
-            core?.consumeOutput(count, of: 0)
-            socket?.send(bytes)
-        }
+        guard let deadline = core?.nextDeadline else { return }
+        if let bytes = core?.takeOutput() { socket?.send(bytes) }
         guard deadline < .max else { return }
         cluster.scheduler.after(Interval(nanoseconds: deadline - min(deadline, now) + 1)) {
             [weak self, timer = generations.timer] in

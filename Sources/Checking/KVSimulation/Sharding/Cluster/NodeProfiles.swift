@@ -56,35 +56,28 @@ extension NamedProfile {
         let features: NamedProfile = NamedProfile(
             "features", summary: "like sharded, but half of the clusters stay unsharded"
         ) { .nodes(seed: $0, isSharded: nil) }
-        let careless: NamedProfile = NamedProfile(
+        let careless: NamedProfile = sharded.variant(
             "careless", summary: "like sharded, always with mistakes and self-healing"
-        ) { seed in
-            var profile: SimulationProfile = sharded.draw(seed)
+        ) { profile, seed in
             var random: SplitMix64 = SplitMix64(seed: seed).split("careless")
             if !profile.has(.carelessOperator) { profile.addMistakes(&random) }
             if !profile.has(.selfHealing) { profile.add(.selfHealing) }
-            return profile
         }
-        let databases: NamedProfile = NamedProfile(
+        let databases: NamedProfile = sharded.variant(
             "databases", summary: "like sharded, always with databases and eviction"
-        ) { seed in
-            var profile: SimulationProfile = sharded.draw(seed)
+        ) { profile, _ in
             profile.features += [Feature.databases, .eviction].filter { !profile.has($0) }.map(
                 \.rawValue)
-            return profile
         }
-        let transactions: NamedProfile = NamedProfile(
+        let transactions: NamedProfile = sharded.variant(
             "transactions", summary: "short runs with only transactions across groups"
-        ) { seed in
-            var profile: SimulationProfile = sharded.draw(seed)
+        ) { profile, seed in
             profile.focusOnTransactions(SplitMix64(seed: seed).split("transactions"))
-            return profile
         }
-        let doubts: NamedProfile = NamedProfile(
+        let doubts: NamedProfile = sharded.variant(
             "doubts",
             summary: "like sharded, with hundreds of unknown outcomes and few other faults"
-        ) { seed in
-            var profile: SimulationProfile = sharded.draw(seed)
+        ) { profile, _ in
             let wanted: [String] =
                 [Feature.scripts, .users, .databases].map(\.rawValue)
                 + [Hazard.aimedFaults, .earlyTimeouts].map(\.rawValue)
@@ -99,7 +92,6 @@ extension NamedProfile {
             profile.faults.rates = [
                 .init(.kill, perTenSeconds: 1), .init(.transfer, perTenSeconds: 2),
             ]
-            return profile
         }
         let regions: NamedProfile = NamedProfile(
             "regions", summary: "a primary and a standby, with switches and promotions"
@@ -110,23 +102,19 @@ extension NamedProfile {
         let commands: NamedProfile = NamedProfile(
             "commands", summary: "every command, compared with a store without faults"
         ) { .commands(seed: $0) }
-        let standbyCommands: NamedProfile = NamedProfile(
+        let standbyCommands: NamedProfile = regions.variant(
             "standby-commands", summary: "like regions, with every command"
-        ) { seed in
-            var profile: SimulationProfile = .region(seed: seed)
+        ) { profile, _ in
             profile.add(.commandTable)
-            return profile
         }
-        let queries: NamedProfile = NamedProfile(
+        let queries: NamedProfile = features.variant(
             "queries", summary: "long reads beside writes; half of the clusters stay unsharded"
-        ) { seed in
-            var profile: SimulationProfile = features.draw(seed)
+        ) { profile, seed in
             profile.focusOnTransactions(SplitMix64(seed: seed).split("queries"))
             profile.features.removeAll(
                 where: [Feature.backups, .eviction, .databases].map(\.rawValue).contains)
             profile.clients.count = 2
             profile.add(.longReads)
-            return profile
         }
         let moves: NamedProfile = NamedProfile(
             "member-moves", summary: "members move while their old processes go on running"
@@ -138,14 +126,12 @@ extension NamedProfile {
             profile.options.core.usesLeases = random.isOne(in: 2)
             return profile
         }
-        let clocks: NamedProfile = NamedProfile(
+        let clocks: NamedProfile = features.variant(
             "clocks", summary: "like features, with steps of all wall clocks and their correction"
-        ) { seed in
-            var profile: SimulationProfile = features.draw(seed)
+        ) { profile, _ in
             profile.add(.clockCorrections)
             // A majority of the clocks must agree.
             profile.member.clockOffset = min(profile.member.clockOffset, 1000)
-            return profile
         }
         let busyLeader: NamedProfile = NamedProfile(
             "busy-leader",
@@ -286,9 +272,8 @@ extension SimulationProfile {
         (network, probes, drills) = (swarm.network, true, true)
         options.core.clockDrift = swarm.options.core.clockDrift
         member.switchesLeases = swarm.member.switchesLeases
-        (member.clockOffset, member.clockDrift) = (
-            swarm.member.clockOffset, swarm.member.clockDrift
-        )
+        member.clockOffset = swarm.member.clockOffset
+        member.clockDrift = swarm.member.clockDrift
         // A move takes dozens of round trips, so most seeds get fast machines and only a part of the faults.
         if random.isOne(in: 6) {
             (member.sync, member.apply, member.read) = (

@@ -12,7 +12,7 @@ final class ShardedCluster {
     let directory: SimulatedCluster<KVStore>
     let scheduler: Scheduler
     let violations: Violations = Violations()
-    let findings: Findings
+    let findings: Findings = Findings()
     let groups: GroupChecker
     let transactions: TwoPhaseChecker
     let databases: DatabaseCoverage
@@ -43,7 +43,6 @@ final class ShardedCluster {
         scheduler = directory.scheduler
         violations.scheduler = scheduler
         random = SplitMix64(seed: directory.seed).split("processes")
-        findings = Findings(scheduler)
         databases = DatabaseCoverage(findings)
         groups = GroupChecker(scheduler, violations)
         transactions = TwoPhaseChecker(scheduler, violations, findings)
@@ -65,6 +64,16 @@ final class ShardedCluster {
 
     /// The nodes that have joined the cluster and have not left it.
     var nodeIDs: [MemberID] { directory.configuration.members.map(\.id) }
+
+    var profile: SimulationProfile { directory.profile }
+
+    var settlement: SettlementChecker { SettlementChecker(cluster: self) }
+
+    /// The data groups of the newest map.
+    var dataGroupNumbers: [GroupNumber] { groups.map?.groups.map(\.id) ?? [] }
+
+    /// The group that owns a slot. That is the directory until the cluster is sharded.
+    func owner(of slot: UInt16) -> GroupNumber { groups.map?.owners[slot].group ?? .directory }
 
     func group(_ number: GroupNumber) -> SimulatedCluster<KVStore>? {
         number == .directory ? directory : dataGroups[number]
@@ -103,27 +112,26 @@ final class ShardedCluster {
 
     /// False while a running replica has applied entries, but not yet the machine version of a feature.
     func allGroupsSupport(_ feature: StoreFeature) -> Bool {
-        (groups.map?.groups ?? []).flatMap { replicas(of: $0.id) }.allSatisfy {
+        dataGroupNumbers.flatMap(replicas).allSatisfy {
             $0.appliedIndex == .zero || $0.status.machineVersion ?? .first >= feature.version
         }
     }
 
     /// False while a node may refuse or execute commands by the rules of an earlier machine version.
     var isUpgraded: Bool {
-        directory.profile.versions.count <= 1
+        profile.versions.count <= 1
             || nodeIDs.allSatisfy(acceptsAnyKeys)
-                && ([.directory] + (groups.map?.groups.map(\.id) ?? [])).flatMap(replicas)
-                    .allSatisfy {
-                        $0.appliedIndex == .zero
-                            || $0.status.machineVersion == KVStore.machineVersions.upperBound
-                    }
+                && ([.directory] + dataGroupNumbers).flatMap(replicas).allSatisfy {
+                    $0.appliedIndex == .zero
+                        || $0.status.machineVersion == KVStore.machineVersions.upperBound
+                }
     }
 
     private func startProcess(on id: MemberID) -> DirectoryServer? {
         guard let process = host(id)?.process else { return nil }
         let node: NodeProcess = NodeProcess(
             process, in: self, random: SplitMix64(seed: random.next()))
-        if id.rawValue > directory.profile.members, directory.profile.versions.count > 1 {
+        if id.rawValue > profile.members, profile.versions.count > 1 {
             cover(.joinedDuringUpgrade)
         }
         processes[id] = node
@@ -144,7 +152,7 @@ final class ShardedCluster {
             group.peekAtReference { store in
                 groups.observe(store, of: number)
                 transactions.observe(entry, store, of: number)
-                if directory.profile.has(.databases) { databases.observe(store, of: number) }
+                if profile.has(.databases) { databases.observe(store, of: number) }
                 onCommit(number, store)
             }
             if number == .directory { addNewGroups() }
@@ -156,7 +164,7 @@ final class ShardedCluster {
 
     private func checkVersion(of group: GroupNumber, after entry: LogEntry) {
         guard entry.kind == .versions, let version = try? entry.versions().machine,
-            directory.profile.versions.count > 1
+            profile.versions.count > 1
         else { return }
         let known: [MachineVersion] =
             replicas(of: .directory).compactMap(\.status.machineVersion)

@@ -29,10 +29,7 @@ final class CoinWorkload: FeatureClient {
         guard hasCoins else { return }
         check(
             Self.databases.map { database in
-                .array(
-                    Self.coins.map {
-                        SettlementChecker(cluster: cluster).query(["GET", $0], in: database)
-                    })
+                .array(Self.coins.map { cluster.settlement.query(["GET", $0], in: database) })
             })
     }
 

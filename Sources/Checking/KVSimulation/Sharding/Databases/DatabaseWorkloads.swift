@@ -34,9 +34,7 @@ final class DatabaseWorkloads {
             case 5, 6: lists.linkedQueues(&random)
             case 7, 8: metadata[context.user].expiry(tag: "", database: database, &random)
             case 9: metadata[context.user].revision(tag: "")
-            case 10, 11:
-                ClientCall(database: database, commands: [ChangeWatcher.write(&random)]) { _ in nil
-                }
+            case 10, 11: ClientCall(commands: [ChangeWatcher.write(&random)])
             case 12: transactions.callWithRegisters(context, &random)
             case _: transactions.call(context, &random)
             }

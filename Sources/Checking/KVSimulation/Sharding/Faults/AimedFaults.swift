@@ -9,7 +9,7 @@ internal import RaftSimulation
 /// or a coordinator. It also strikes just after a coverage point, when a rare state exists.
 final class AimedFaults {
     var isActive: Bool {
-        didSet { timeouts.isActive = isActive && cluster.directory.profile.has(.earlyTimeouts) }
+        didSet { timeouts.isActive = isActive && cluster.profile.has(.earlyTimeouts) }
     }
     let timeouts: EarlyTimeouts
 
@@ -23,7 +23,7 @@ final class AimedFaults {
     init(_ cluster: ShardedCluster, random: SplitMix64) {
         self.cluster = cluster
         self.random = random
-        isActive = cluster.directory.profile.has(.aimedFaults)
+        isActive = cluster.profile.has(.aimedFaults)
         timeouts = EarlyTimeouts(cluster, random: random.split("timeouts"))
         rarity = self.random.one(of: [8, 20, 40])
     }
@@ -62,7 +62,7 @@ final class AimedFaults {
     }
 
     private func changeLeader() {
-        let groups: [GroupNumber] = [.directory] + (cluster.groups.map?.groups.map(\.id) ?? [])
+        let groups: [GroupNumber] = [.directory] + cluster.dataGroupNumbers
         guard isActive, let leader = cluster.leader(of: random.one(of: groups)) else { return }
         leader.calls.transferLeadership(to: nil) { _ in }
         leader.node?.wake()

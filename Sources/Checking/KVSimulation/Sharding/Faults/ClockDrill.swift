@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVGateway
 internal import KVStateMachine
 internal import RESP
 internal import Raft
@@ -35,11 +34,10 @@ final class ClockDrill {
     ///
     /// The step of an unused host hits a node a second time, so the clocks disagree afterwards.
     func planSteps() {
-        let duration: UInt64 = cluster.directory.profile.duration.nanoseconds / 1_000_000
+        let duration: UInt64 = cluster.profile.duration.nanoseconds / 1_000_000
         for _ in 0..<random.number(in: 1...2) {
-            let (start, step): (UInt64, Int64) = (
-                random.next(below: duration / 2), random.one(of: Self.stepsAmongFaults)
-            )
+            let start: UInt64 = random.next(below: duration / 2)
+            let step: Int64 = random.one(of: Self.stepsAmongFaults)
             cluster.directory.plan(
                 cluster.directory.hosts.map { host in
                     DatedFault(
@@ -58,7 +56,7 @@ final class ClockDrill {
         for _ in 0..<random.number(in: 1...2) where !cluster.scheduler.isOver {
             stepClocks(by: random.one(of: Self.steps))
             checkTTLs()
-            if cluster.directory.profile.has(.clockCorrections) { checkCorrection() }
+            if cluster.profile.has(.clockCorrections) { checkCorrection() }
         }
         guard cluster.groups.map != nil, addGroup() else { return }
         checkTTLs()
@@ -102,16 +100,14 @@ final class ClockDrill {
     /// - Returns: Whether the cluster has accepted that, and has settled.
     private func addGroup() -> Bool {
         let slot: UInt16 = random.one(of: ShardedWorkloads.tagSlots)
-        return change(["KV.GROUP", "ADD", "1"])
-            && change(.move(slot, to: newestGroup))
+        return change(["KV.GROUP", "ADD", "1"]) && change(.move(slot, to: newestGroup))
     }
 
     private func change(_ command: [String]) -> Bool {
         let connection: ClientConnection = cluster.connect(to: cluster.nodeIDs[0])
         defer { connection.close() }
         let reply: Value? = cluster.call([command], on: connection).first
-        return SettlementChecker(cluster: cluster).settle(
-            within: cluster.directory.profile.settlingTime)
+        return cluster.settlement.settle(within: cluster.profile.settlingTime)
             && reply.map { $0.errorCode == nil } == true
     }
 
@@ -120,9 +116,9 @@ final class ClockDrill {
         let script: String =
             "local left = {} for i, key in ipairs(KEYS) do left[i] = redis.call('PTTL', key) end return left"
         let keys: [String] = Self.keys.shuffled(using: &random)
-        let (start, replies): (Int64, [Value]) = (
-            now, call(keys.map { ["PTTL", $0] } + [["EVAL", script, "\(keys.count)"] + keys])
-        )
+        let start: Int64 = now
+        let replies: [Value] = call(
+            keys.map { ["PTTL", $0] } + [["EVAL", script, "\(keys.count)"] + keys])
         let real: ClosedRange<Int64> = (Self.ttl...Self.ttl).less((start...now).less(setAt))
         for (key, left) in zip(keys + keys, replies.flatMap { $0.elements ?? [$0] }) {
             guard !real.widened(by: Self.tolerance).contains(left.integer ?? -1) else { continue }

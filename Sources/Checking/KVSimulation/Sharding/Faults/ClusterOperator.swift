@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVGateway
 internal import KVStateMachine
 internal import RESP
 internal import Raft
@@ -23,7 +22,7 @@ final class ClusterOperator {
     init(_ cluster: ShardedCluster, random: SplitMix64) {
         self.cluster = cluster
         self.random = random
-        profile = cluster.directory.profile
+        profile = cluster.profile
         isActive = profile.has(.adminCommands)
     }
 
@@ -128,9 +127,8 @@ final class ClusterOperator {
                 to: map.groups.map(\.id).filter { $0 != map.owners[slot].group }.randomElement(
                     using: &random) ?? group)
         case _:
-            let (slot, reach) = (
-                Int(random.one(of: ShardedWorkloads.tagSlots)), random.one(of: [0, 100, 3000])
-            )
+            let slot: Int = Int(random.one(of: ShardedWorkloads.tagSlots))
+            let reach: Int = random.one(of: [0, 100, 3000])
             let others: [ClusterMap.Group] = map.groups.filter {
                 $0.id != map.owners[UInt16(slot)].group
             }

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVGateway
 internal import KVRouting
 internal import KVStateMachine
 internal import Raft
@@ -30,7 +29,7 @@ final class EarlyTimeouts {
 
     init(_ cluster: ShardedCluster, random: SplitMix64) {
         (self.cluster, self.random) = (cluster, random)
-        isActive = cluster.directory.profile.has(.earlyTimeouts)
+        isActive = cluster.profile.has(.earlyTimeouts)
         hasOutageLeft = self.random.isOne(in: 3)
         spacing = self.random.one(of: [4, 8, 16])
     }

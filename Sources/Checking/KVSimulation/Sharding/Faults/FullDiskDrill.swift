@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVGateway
 internal import KVStateMachine
 internal import RESP
 internal import Raft
@@ -17,9 +16,7 @@ final class FullDiskDrill {
     init(cluster: ShardedCluster) { self.cluster = cluster }
 
     /// The group that stores the drill's keys.
-    private var owner: GroupNumber {
-        cluster.groups.map?.owners[ShardedWorkloads.tagSlots[0]].group ?? .directory
-    }
+    private var owner: GroupNumber { cluster.owner(of: ShardedWorkloads.tagSlots[0]) }
 
     func run() {
         let group: GroupNumber = owner
@@ -28,7 +25,7 @@ final class FullDiskDrill {
         for disk in disks { disk.capacity = capacity }
         // Every command is much shorter than a log segment.
         let value: String = String(
-            repeating: "x", count: min(cluster.directory.profile.member.segmentBytes / 4, 8000))
+            repeating: "x", count: min(cluster.profile.member.segmentBytes / 4, 8000))
         let limit: Int = capacity / value.utf8.count + 100
         var count: Int = 0
         // A refusal can also mean that the log has yet to be compacted.

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVGateway
 internal import KVStateMachine
 internal import RESP
 internal import Raft
@@ -13,8 +12,6 @@ internal import SwiftRaftNumerics
 struct LostReplyDrill {
     let cluster: ShardedCluster
     let timeouts: EarlyTimeouts
-
-    private var checker: SettlementChecker { SettlementChecker(cluster: cluster) }
 
     func run() {
         guard !cluster.scheduler.isOver else { return }
@@ -74,14 +71,14 @@ struct LostReplyDrill {
 
     private func settle() {
         cluster.scheduler.run(for: .milliseconds(300))
-        checker.settle()
+        cluster.settlement.settle()
     }
 
     /// - Parameter replies: One for each request that increments the key.
     private func expectCount(of key: String, after replies: [Value]) {
         let least: Int = replies.count { $0.errorCode == nil }
         let most: Int = least + replies.count { $0.outcome == .unknown }
-        let count: Int = checker.query(["GET", key]).text.flatMap { Int($0) } ?? 0
+        let count: Int = cluster.settlement.query(["GET", key]).text.flatMap { Int($0) } ?? 0
         guard !cluster.scheduler.isOver, !(least...most).contains(count) else { return }
         cluster.violations.report(
             "every write has a truthful outcome",

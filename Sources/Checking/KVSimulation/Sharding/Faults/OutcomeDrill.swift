@@ -12,12 +12,12 @@ internal import RaftSimulation
 final class OutcomeDrill {
     private let cluster: ShardedCluster
     private let timeouts: EarlyTimeouts
-    private let checker: SettlementChecker
     private var random: SplitMix64
+
+    private var checker: SettlementChecker { cluster.settlement }
 
     init(_ cluster: ShardedCluster, _ timeouts: EarlyTimeouts, random: SplitMix64) {
         (self.cluster, self.timeouts, self.random) = (cluster, timeouts, random)
-        checker = SettlementChecker(cluster: cluster)
     }
 
     func run() {
@@ -64,7 +64,7 @@ final class OutcomeDrill {
     private func addUser(_ name: String) {
         var lagging: [GroupNumber] = []
         let reply: Value = send(["ACL", "SETUSER", name]) { [cluster] in
-            lagging = (cluster.groups.map?.groups.map(\.id) ?? []).filter {
+            lagging = cluster.dataGroupNumbers.filter {
                 cluster.group($0)?.peekAtReference { $0.hasUser(name) } == false
             }
         }

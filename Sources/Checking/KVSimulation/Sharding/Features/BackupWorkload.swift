@@ -11,8 +11,7 @@ final class BackupWorkload: FeatureClient {
     private static var partBytes: Int { 16 << 10 }
 
     override func beginRound() {
-        let group: GroupNumber = random.one(
-            of: [.directory] + (cluster.groups.map?.groups.map(\.id) ?? []))
+        let group: GroupNumber = random.one(of: [.directory] + cluster.dataGroupNumbers)
         let nodes: [MemberID] = cluster.replicas(of: group).map(\.nodeID)
         let connection: ClientConnection = connect(
             to: nodes.isEmpty ? nil : random.one(of: nodes), .client)

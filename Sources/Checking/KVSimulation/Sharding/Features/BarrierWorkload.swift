@@ -56,7 +56,7 @@ final class BarrierWorkload: FeatureClient {
         writes.append((key, database, "\(lastValue)", nil))
         send([["SET", key, "\(lastValue)"]], in: database, on: connection) {
             [unowned self] result in
-            if isWriting, writes.count < (cluster.directory.profile.has(.singleSlotCalls) ? 30 : 2),
+            if isWriting, writes.count < (cluster.profile.has(.singleSlotCalls) ? 30 : 2),
                 result.replies.first?.text == "OK"
             {
                 write(on: connection)

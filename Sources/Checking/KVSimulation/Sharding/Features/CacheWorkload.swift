@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVGateway
 internal import KVStateMachine
 internal import RESP
 internal import Raft
-internal import RaftSimulation
 
 /// Writes large values with TTLs under a memory limit, and checks the evictions that the groups commit.
 ///
@@ -29,9 +27,8 @@ final class CacheWorkload: FeatureClient {
     override func beginRound() {
         lastValue += 1
         let value: String = "\(lastValue)"
-        let (read, first): (String, Int) = (
-            random.one(of: keys), random.number(in: 0...keys.count - 4)
-        )
+        let read: String = random.one(of: keys)
+        let first: Int = random.number(in: 0...keys.count - 4)
         let written: ArraySlice<String> = keys[first..<first + 4]
         // Only the second half of the keys is in the other database, so that the data hardly grows.
         let database: UInt8 = first >= keys.count / 2 ? otherDatabase : 0
@@ -47,9 +44,7 @@ final class CacheWorkload: FeatureClient {
             }
             for (position, key) in zip(1..., written) {
                 values["\(key) in database \(database)", default: PossibleValues()].record(
-                    value,
-                    result.replies.dropFirst(position).first?.outcome
-                        ?? .unknown)
+                    value, result.outcome(at: position))
             }
         }
     }
@@ -62,9 +57,8 @@ final class CacheWorkload: FeatureClient {
     }
 
     override func observe(_ store: borrowing KVStore, of group: GroupNumber) {
-        let (new, old): (KVStore.Statistics, (bytes: Int, evicted: Int)) = (
-            store.statistics, usage[group] ?? (0, 0)
-        )
+        let new: KVStore.Statistics = store.statistics
+        let old: (bytes: Int, evicted: Int) = usage[group] ?? (0, 0)
         usage[group] = (new.datasetBytes - store.stagedBytes.data, new.evicted)
         peakOfCluster = max(peakOfCluster, usage.values.reduce(0) { $0 + $1.bytes })
         guard new.evicted > old.evicted else { return }

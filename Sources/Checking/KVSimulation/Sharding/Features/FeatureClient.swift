@@ -59,7 +59,7 @@ class FeatureClient {
 
     /// The shared database once the run can use it, and otherwise 0.
     final var otherDatabase: UInt8 {
-        cluster.directory.profile.has(.databases)
+        cluster.profile.has(.databases)
             && cluster.nodeIDs.contains(where: cluster.acceptsDatabases) ? DatabaseRoles.shared : 0
     }
 
@@ -71,9 +71,7 @@ class FeatureClient {
     final func expectOnlyRefusals(in result: CallResult, of commands: [[String]]) {
         for reply in result.replies.flatMap({ $0.elements ?? [$0] })
         where AcceptedErrors.ofCalls.rejects(reply) {
-            cluster.violations.report(
-                "clients get errors only for a cause", found: "\(reply) for \(commands)",
-                expected: "a reply, or during faults an error that allows a retry")
+            cluster.violations.reportUnexplainedError("\(reply) for \(commands)")
         }
     }
 
@@ -83,8 +81,7 @@ class FeatureClient {
     ) {
         pendingCount += 1
         // With early timeouts, a client waits until a coordinator gives up.
-        let timeout: Interval =
-            timeout ?? .seconds(cluster.directory.profile.has(.earlyTimeouts) ? 4 : 1)
+        let timeout: Interval = timeout ?? .seconds(cluster.profile.has(.earlyTimeouts) ? 4 : 1)
         connection.call(commands, in: database, timeout: timeout) { [weak self] result in
             guard let self else { return }
             body(result)

@@ -63,8 +63,7 @@ final class FunctionWorkload: FeatureClient {
                 cluster.violations.report(
                     "a call runs the code that was loaded last",
                     found: "\(reply.text ?? "") from \(command[0]) on node \(connection.node)",
-                    expected:
-                        "\(versions.acknowledged ?? ""), which was acknowledged")
+                    expected: "\(versions.acknowledged ?? ""), which was acknowledged")
             }
         }
     }

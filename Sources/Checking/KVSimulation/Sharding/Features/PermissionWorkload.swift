@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import KVControl
-internal import KVGateway
 internal import KVRouting
 internal import RESP
 internal import Raft
@@ -23,9 +22,8 @@ final class PermissionWorkload: FeatureClient {
         """
 
     override func beginRound() {
-        let (command, writer): (String, ClientConnection) = (
-            random.one(of: Self.commands), connect()
-        )
+        let command: String = random.one(of: Self.commands)
+        let writer: ClientConnection = connect()
         send(
             [["ACL", "SETUSER", "app", "on", ">secret", "~*", "-@all", "+eval", "+\(command)"]],
             on: writer
@@ -76,9 +74,7 @@ final class PermissionWorkload: FeatureClient {
                 cluster.violations.report(
                     "every group enforces the permissions that were set last",
                     found: "'\(reply.text ?? "")' through node \(connection.node)",
-                    expected:
-                        "'\(allowed.acknowledged ?? "")', which was acknowledged"
-                )
+                    expected: "'\(allowed.acknowledged ?? "")', which was acknowledged")
             }
         }
     }

@@ -55,7 +55,7 @@ final class RevocationWorkload: FeatureClient {
             ["ACL", "SETUSER", user, "resetkeys"],
         ])
         send([change], on: admin, timeout: .seconds(4)) { [unowned self] result in
-            guard Self.hasSucceeded(result) else { return worker.close() }
+            guard result.hasSucceeded else { return worker.close() }
             cluster.findings.reach(.permissionsRevoked)
             expectRefusals(on: client)
             logIn(on: client.node, expectRefusals)
@@ -67,7 +67,7 @@ final class RevocationWorkload: FeatureClient {
 
     /// Keeps a node from applying the change, while it can still forward writes.
     private func holdBack(_ node: MemberID) {
-        guard isActive, cluster.directory.profile.has(.aimedFaults) else { return }
+        guard isActive, cluster.profile.has(.aimedFaults) else { return }
         let time: Interval = .milliseconds(random.one(of: [100, 500, 2500]))
         let faults: [Fault] = [
             .clog(from: .leader, to: .member(node), lasting: time),
@@ -89,7 +89,7 @@ final class RevocationWorkload: FeatureClient {
     /// A write can take effect although its client gets no reply.
     override func verify(on connection: ClientConnection) {
         for key in Self.forbiddenKeys
-        where SettlementChecker(cluster: cluster).query(["EXISTS", key]) == .integer(1) {
+        where cluster.settlement.query(["EXISTS", key]) == .integer(1) {
             cluster.violations.report(
                 Self.property, found: "\(key) was written", expected: "no such key")
         }
@@ -98,11 +98,7 @@ final class RevocationWorkload: FeatureClient {
     private func whenDone(
         _ commands: [[String]], on connection: ClientConnection, _ body: @escaping () -> Void
     ) {
-        send(commands, on: connection) { if Self.hasSucceeded($0) { body() } }
-    }
-
-    private static func hasSucceeded(_ result: CallResult) -> Bool {
-        result.isComplete && result.replies.allSatisfy { $0.errorCode == nil }
+        send(commands, on: connection) { if $0.hasSucceeded { body() } }
     }
 
     private func report(_ command: String, on connection: ClientConnection) {

@@ -30,14 +30,10 @@ final class SearchWorkload: FeatureClient {
         let (key, version): (String, String) = (random.one(of: Self.stableKeys), "\(lastVersion)")
         let set: [String] = ["HSET", key, "n", version, "color", random.one(of: Self.colors)]
         send([set] + changeVolatileKey(), on: connect()) { [unowned self] result in
-            let outcome: CallResult.Outcome =
-                result.replies.first?.outcome ?? .unknown
-            versions[key, default: PossibleValues()].record(version, outcome)
+            versions[key, default: PossibleValues()].record(version, result.outcome(at: 0))
             verify(on: connect(random.isOne(in: 2) ? .proxy : .client))
         }
     }
-
-    private func connect(_ kind: FrontEnd.Kind) -> ClientConnection { connect(to: nil, kind) }
 
     private func create() {
         let command: String = "FT.CREATE docs PREFIX 1 doc: SCHEMA n NUMERIC color TAG"
@@ -51,9 +47,8 @@ final class SearchWorkload: FeatureClient {
     }
 
     private func changeVolatileKey() -> [[String]] {
-        let (key, ttl): (String, String) = (
-            random.one(of: Self.volatileKeys), "\(random.number(in: 1...600))"
-        )
+        let key: String = random.one(of: Self.volatileKeys)
+        let ttl: String = "\(random.number(in: 1...600))"
         let set: [String] = [
             "HSET", key, "n", "\(-random.number(in: 1...20))", "color", random.one(of: Self.colors),
         ]
@@ -100,9 +95,8 @@ final class SearchWorkload: FeatureClient {
         guard isCreated, random.isOne(in: 8), store.query(0, ["FT._LIST"]).texts == ["docs"] else {
             return
         }
-        let (color, limit): (String, Int) = (
-            random.one(of: Self.colors), -random.number(in: 0...20)
-        )
+        let color: String = random.one(of: Self.colors)
+        let limit: Int = -random.number(in: 0...20)
         let query: String = "(@color:{\(color)} -@n:[-inf \(limit)]) | @n:[\(limit) \(limit)]"
         let found: Value = store.search([
             "docs", query, "NOCONTENT", "LIMIT", "0", "99", "DIALECT", "2",

@@ -5,9 +5,8 @@ internal import RESP
 /// Caches a key with `CLIENT TRACKING`, changes it through any node, and expects the invalidation before its next reply.
 final class TrackingWorkload: FeatureClient {
     override func beginRound() {
-        let (key, cache): (String, ClientConnection) = (
-            "tracked" + random.one(of: ShardedWorkloads.tags), connect()
-        )
+        let key: String = "tracked" + random.one(of: ShardedWorkloads.tags)
+        let cache: ClientConnection = connect()
         let database: UInt8 = drawDatabase()
         var isInvalidated: Bool = false
         cache.onEvent = {
@@ -23,9 +22,7 @@ final class TrackingWorkload: FeatureClient {
             ? ["INCR", key] : ["EVAL", "return redis.call('INCR', KEYS[1])", "1", key]
         send([["HELLO", "3"], tracking, ["GET", key]], in: database, on: cache) {
             [unowned self] result in
-            guard result.isComplete, result.replies.allSatisfy({ $0.errorCode == nil }) else {
-                return
-            }
+            guard result.hasSucceeded else { return }
             send([write], in: database, on: connect()) { [unowned self] result in
                 guard result.replies.first?.integer != nil else { return }
                 send([["EXISTS", "other" + key]], in: database, on: cache) {

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVGateway
 internal import RESP
 internal import Raft
 internal import RaftSimulation
@@ -42,7 +41,7 @@ final class LongReadWorkload: FeatureClient {
         }
         let commands: [[String]] = reads.map(Inventory(version: 0, tags: tags).command)
         // In a sharded cluster, a transaction cannot search.
-        let isAtomic: Bool = !cluster.directory.profile.has(.sharding) && random.isOne(in: 3)
+        let isAtomic: Bool = !cluster.profile.has(.sharding) && random.isOne(in: 3)
         readerCount += 1
         send(isAtomic ? ClientCall.transaction(commands) : commands, on: connection) {
             [unowned self] result in

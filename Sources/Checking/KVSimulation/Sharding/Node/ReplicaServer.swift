@@ -31,7 +31,7 @@ class ReplicaServer: SimulatedServer<KVStore>, CustomStringConvertible, @uncheck
         calls = SimulatedGroupNode(node)
         super.init()
         self.node = node
-        calls.hasWallClock = cluster.directory.profile.has(.clockCorrections)
+        calls.hasWallClock = cluster.profile.has(.clockCorrections)
         calls.willCallBack = { [weak self] in self?.join() }
         calls.onSubmit = { [weak self] batch in
             if let self { self.cluster.onSubmit(batch, self) }

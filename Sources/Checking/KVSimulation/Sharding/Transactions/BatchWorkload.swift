@@ -35,7 +35,7 @@ final class BatchWorkload: FeatureClient {
     }
 
     override func verify(on connection: ClientConnection) {
-        lists.check(SettlementChecker(cluster: cluster).query)
+        lists.check(cluster.settlement.query)
     }
 
     private func write(_ keys: [String], count: Int, on connection: ClientConnection) {

@@ -19,9 +19,8 @@ final class PipelineWorkload: FeatureClient {
 
     init(_ cluster: ShardedCluster, _ lists: ListWorkload, random: SplitMix64) {
         self.lists = lists
-        super.init(
-            cluster, longestPause: cluster.directory.profile.has(.earlyTimeouts) ? 400 : 1200,
-            random: random)
+        let longestPause: UInt64 = cluster.profile.has(.earlyTimeouts) ? 400 : 1200
+        super.init(cluster, longestPause: longestPause, random: random)
     }
 
     override func beginRound() {
@@ -31,7 +30,7 @@ final class PipelineWorkload: FeatureClient {
         isOrderPromised = cluster.allGroupsSupport(.crossGroupTransactions)
         var tags: [String] = Array(
             ShardedWorkloads.tags.shuffled(using: &random).prefix(random.number(in: 2...4)))
-        if cluster.directory.profile.has(.databases), nodes.allSatisfy(cluster.acceptsDatabases),
+        if cluster.profile.has(.databases), nodes.allSatisfy(cluster.acceptsDatabases),
             random.isOne(in: 2)
         {
             tags.insert(ListRequest.databaseTag, at: random.number(in: 0...tags.count))

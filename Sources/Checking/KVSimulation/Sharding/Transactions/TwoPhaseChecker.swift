@@ -15,10 +15,7 @@ final class TwoPhaseChecker {
         let start: UInt64
         var end: UInt64?
 
-        init(
-            _ id: TransactionID, _ group: GroupNumber, _ slots: [SlotRange],
-            at start: UInt64
-        ) {
+        init(_ id: TransactionID, _ group: GroupNumber, _ slots: [SlotRange], at start: UInt64) {
             (self.id, self.group, self.start) = (id, group, start)
             self.slots = slots
         }
@@ -63,13 +60,11 @@ final class TwoPhaseChecker {
         else {
             return
         }
-        let (steps, index): ([LoggedStep], UInt64) = (
-            LoggedStep.all(in: entry), entry.index.rawValue
-        )
+        let steps: [LoggedStep] = LoggedStep.all(in: entry)
+        let index: UInt64 = entry.index.rawValue
         for step in steps {
-            let (isLocked, isDecided): (Bool, Bool) = (
-                table.locks[step.id] != nil, table.isDecided(step.id)
-            )
+            let isLocked: Bool = table.locks[step.id] != nil
+            let isDecided: Bool = table.isDecided(step.id)
             scheduler.log(
                 "group \(group): \(step.kind) of \(step.id.label) \(step.keys.map { String(decoding: $0.name, as: UTF8.self) }) index=\(index) locked=\(isLocked) decided=\(isDecided)"
             )

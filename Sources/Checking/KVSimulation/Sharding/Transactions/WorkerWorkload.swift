@@ -35,6 +35,6 @@ final class WorkerWorkload: FeatureClient {
     }
 
     override func verify(on connection: ClientConnection) {
-        jobs.check(SettlementChecker(cluster: cluster).query)
+        jobs.check(cluster.settlement.query)
     }
 }

@@ -42,7 +42,7 @@ final class KeyMetadataWorkload {
         self.user = user
         violations = cluster.violations
         (findings, clocks) = (cluster.findings, cluster.groups.clocks)
-        profile = cluster.directory.profile
+        profile = cluster.profile
     }
 
     /// Sets a key or a field with a TTL, and reads the expiry times of the latest ones.
@@ -72,7 +72,7 @@ final class KeyMetadataWorkload {
             known.map { read("PEXPIRETIME", $0) } + (lasting.map { [read("PTTL", $0)] } ?? []) + [
                 write
             ]
-        return ClientCall(database: 0, commands: commands) { [self] result in
+        return ClientCall(commands: commands) { [self] result in
             let numbers: [Int64?] = result.replies.map { $0.integer ?? $0[position: 0].integer }
             for case (let key, let time?) in zip(known, numbers) {
                 if hash != nil, time == -2 { findings.exercise(.fieldTTLs) }
@@ -113,17 +113,12 @@ final class KeyMetadataWorkload {
     /// Writes a key, and reads its revision.
     func revision(tag: String) -> ClientCall {
         let key: String = "revised:\(user)\(tag)"
-        return ClientCall(database: 0, commands: [["INCR", key], ["KV.REVISION", key]]) {
-            [self] result in
-            guard result.isComplete, result.replies[0].integer != nil,
-                let revision = result.replies[1].integer
-            else { return nil }
+        return ClientCall.revise(key) { [self] revision in
             if let last = revisions.updateValue(revision, forKey: tag), revision <= last {
                 violations.report(
                     "every write raises a key's revision", found: "\(revision) for \(key)",
                     expected: "more than \(last)")
             }
-            return nil
         }
     }
 }

@@ -52,7 +52,7 @@ final class ListWorkload {
         }
         let gap: Interval? =
             random.isOne(in: 4) ? nil : Interval(nanoseconds: random.next(below: 4_000_000))
-        return ClientCall(database: 0, commands: commands, gap: gap) { [self] result in
+        return ClientCall(commands: commands, gap: gap) { [self] result in
             var length: Int64 = 0
             for (command, reply) in zip(commands, result.replies) {
                 if command[0] == "RPUSH" { record(command, reply) }
@@ -98,7 +98,7 @@ final class ListWorkload {
         let commands: [[String]] = (0..<count).map { _ in
             push(to: linkedKeys[random.one(of: [0, 1, 2, 2, 2, 2])])
         }
-        return ClientCall(database: 0, commands: commands) { [self, list = linkedList] result in
+        return ClientCall(commands: commands) { [self, list = linkedList] result in
             for (command, reply) in zip(commands, result.replies) {
                 record(command, reply, in: list)
             }
@@ -113,7 +113,7 @@ final class ListWorkload {
     }
 
     private func call(_ command: [String], countedIn key: String) -> ClientCall {
-        ClientCall(database: 0, commands: [command]) { [self] result in
+        ClientCall(commands: [command]) { [self] result in
             // A move keeps its element, whatever its outcome is.
             if command[0] == "BLMOVE" {
                 lists[key]?.hasMoves = true

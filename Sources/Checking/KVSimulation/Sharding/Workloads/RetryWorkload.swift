@@ -35,9 +35,8 @@ final class RetryWorkload {
     /// Increments the counters of some hash tags in one transaction, or repeats an earlier increment.
     func call(tags: [String], _ random: inout SplitMix64) -> (tag: String, call: ClientCall) {
         guard let session else {
-            let open: ClientCall = ClientCall(
-                database: 0, commands: [["KV.SESSION", "NEW", "TTL", "86400"]]
-            ) { [self] in
+            let open: ClientCall = ClientCall(commands: [["KV.SESSION", "NEW", "TTL", "86400"]]) {
+                [self] in
                 session = $0.replies.first?.integer.map { "\(UInt64(bitPattern: $0))" }
                 return nil
             }
@@ -87,14 +86,9 @@ final class RetryWorkload {
     private func key(_ tag: String) -> String { "counter:\(user)\(tag)" }
 
     private func send(_ increment: Increment, isNew: Bool) -> (tag: String, call: ClientCall) {
-        let call: ClientCall = ClientCall(database: 0, commands: increment.commands) {
-            [self] result in
+        let call: ClientCall = ClientCall(commands: increment.commands) { [self] result in
             // A script that meets the memory limit has run without an effect, so a repeat would get the same error.
-            if isNew, let last = result.replies.last, last.errorCode == "OOM",
-                last.text?.split(separator: " ").contains("script:") == true
-            {
-                unanswered = nil
-            }
+            if isNew, result.replies.last?.isScriptOutOfMemory == true { unanswered = nil }
             guard case .reply(let reply) = result.outcome else { return nil }
             if (reply.elements ?? [reply]).map(\.integer) != increment.expected {
                 report("\(reply.outline) to \(increment.commands)", increment.expected)

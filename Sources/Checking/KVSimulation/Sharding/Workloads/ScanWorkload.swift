@@ -26,7 +26,7 @@ final class ScanWorkload {
 
     /// The next step of the scan. Only one client may call it.
     func scan() -> ClientCall {
-        ClientCall(database: 0, commands: [["SCAN", cursor, "MATCH", "stable:*", "COUNT", "25"]]) {
+        ClientCall(commands: [["SCAN", cursor, "MATCH", "stable:*", "COUNT", "25"]]) {
             [self] result in
             guard case .reply(let reply) = result.outcome, let next = reply[position: 0].text else {
                 return nil
@@ -41,7 +41,7 @@ final class ScanWorkload {
     }
 
     func list() -> ClientCall {
-        ClientCall(database: 0, commands: [["KEYS", "stable:*"]]) { [self] result in
+        ClientCall(commands: [["KEYS", "stable:*"]]) { [self] result in
             if case .reply(let reply) = result.outcome { compare(reply.texts.sorted(), "KEYS") }
             return nil
         }

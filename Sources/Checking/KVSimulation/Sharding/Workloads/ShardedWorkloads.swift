@@ -44,7 +44,7 @@ final class ShardedWorkloads {
         self.cluster = cluster
         self.isCalm = isCalm
         let violations: Violations = cluster.violations
-        let userCount: Int = cluster.directory.profile.clients.count
+        let userCount: Int = cluster.profile.clients.count
         transactions = Self.tags.map {
             TransactionWorkload(violations, database: 0, hashTags: [$0])
         }
@@ -52,13 +52,13 @@ final class ShardedWorkloads {
         crossGroupTransactions = TransactionWorkload(
             violations, database: 0, hashTags: (Self.tags + [""]).map { ".any" + $0 })
         crossGroupRetries = (0..<userCount).map { RetryWorkload(user: userCount + $0, violations) }
-        hasSingleSlotCalls = cluster.directory.profile.has(.singleSlotCalls)
+        hasSingleSlotCalls = cluster.profile.has(.singleSlotCalls)
         keySets = KeySetWorkload(violations)
         metadata = (0..<userCount).map { KeyMetadataWorkload(user: $0, cluster) }
         lists = ListWorkload(violations)
         scans = ScanWorkload(violations)
         databases =
-            cluster.directory.profile.has(.databases)
+            cluster.profile.has(.databases)
             ? DatabaseWorkloads(in: DatabaseRoles.shared, userCount: userCount, cluster) : nil
         users = (0..<userCount).map {
             ShardedUser($0, cluster, self, random: random.split("user", UInt64($0)))
@@ -91,7 +91,7 @@ final class ShardedWorkloads {
 
     /// The clients that use several connections at once.
     func makeClients(_ random: SplitMix64) -> [FeatureClient] {
-        let hasTimeouts: Bool = cluster.directory.profile.has(.earlyTimeouts)
+        let hasTimeouts: Bool = cluster.profile.has(.earlyTimeouts)
         return [
             PipelineWorkload(cluster, lists, random: random.split("pipelines")),
             KeySetClient(cluster, keySets, random: random.split("sets")),
@@ -110,7 +110,7 @@ final class ShardedWorkloads {
     func start() {
         let setup: [[String]] = hasSingleSlotCalls ? ScanWorkload.setup : [["SET", "started", "1"]]
         // The tiniest send queues carry two messages per second, so the retries of one long pipeline would pile up.
-        let isThrottled: Bool = cluster.directory.profile.network.controlQueueBytes < 128
+        let isThrottled: Bool = cluster.profile.network.controlQueueBytes < 128
         let count: Int = isThrottled ? 4 : setup.count
         for first in stride(from: 0, to: setup.count, by: count) {
             cluster.callUntilServed(Array(setup[first...].prefix(count)))
@@ -158,8 +158,7 @@ final class ShardedWorkloads {
     func call(of user: Int, on node: MemberID?, isProxy: Bool, _ random: inout SplitMix64) -> (
         tag: String, call: ClientCall
     ) {
-        let context: CallContext = CallContext(
-            user: user, clientID: 0, monitor: nil, now: cluster.scheduler.now)
+        let context: CallContext = CallContext(user: user, now: cluster.scheduler.now)
         if let databases, node.map(cluster.acceptsDatabases) == true,
             isDatabaseHot || !isHot && random.isOne(in: 4)
         {
@@ -185,9 +184,7 @@ final class ShardedWorkloads {
         case 9..<12 where user == 0 && cluster.groups.map != nil: return (tag, scans.scan())
         case 9 where isProxy: return (tag, scans.list())
         case 10..<13 where isProxy:
-            return (
-                tag, ClientCall(database: 0, commands: [ChangeWatcher.write(&random)]) { _ in nil }
-            )
+            return (tag, ClientCall(commands: [ChangeWatcher.write(&random)]))
         case _: return (tag, transactions[index].call(context, &random))
         }
     }
@@ -199,7 +196,7 @@ final class ShardedWorkloads {
                 Self.tags.shuffled(using: &random).prefix(random.number(in: 2...3)))
             return crossGroupRetries[context.user].call(tags: tags, &random).call
         case 4..<7: return lists.linkedQueues(&random)
-        case 7: return ClientCall(database: 0, commands: [keySets.write(&random)]) { _ in nil }
+        case 7: return ClientCall(commands: [keySets.write(&random)])
         case 8: return crossGroupTransactions.callWithOneKey(context, &random).call
         case 9, 10: return crossGroupTransactions.callWithRegisters(context, &random)
         case _: return crossGroupTransactions.call(context, &random)
@@ -208,7 +205,7 @@ final class ShardedWorkloads {
 
     /// Checks that a settled cluster serves all clients, and then checks its data against what they have seen.
     func finish() {
-        let (scheduler, checker) = (cluster.scheduler, SettlementChecker(cluster: cluster))
+        let (scheduler, checker) = (cluster.scheduler, cluster.settlement)
         phase = .healed
         for user in users { user.start() }
         scheduler.run(for: .milliseconds(400))

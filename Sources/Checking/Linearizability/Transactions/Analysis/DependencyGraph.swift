@@ -120,20 +120,9 @@ struct DependencyGraph {
         let chain: Chain = addChain(to: byInvocation.map { End($0) })
         let invocations: [Int] = byInvocation.map { transactions[$0].invoked }
         for transaction in byInvocation {
-            let next: Int = invocations.firstIndex(above: transactions[transaction].acknowledged)
+            let end: Int = transactions[transaction].acknowledged
+            let next: Int = invocations.partitionIndex { $0 > end }
             if let hub = chain.hub(at: next) { add(.realTime, from: End(transaction), to: hub) }
         }
-    }
-}
-
-extension [Int] {
-    /// In a sorted array, the index of the first element above `bound`, or `count` if there is none.
-    func firstIndex(above bound: Int) -> Int {
-        var (low, high): (Int, Int) = (0, count)
-        while low < high {
-            let middle: Int = (low + high) / 2
-            if self[middle] > bound { high = middle } else { low = middle + 1 }
-        }
-        return low
     }
 }

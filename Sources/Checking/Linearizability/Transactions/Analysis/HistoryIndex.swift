@@ -20,6 +20,8 @@ struct HistoryIndex {
     }
 
     struct Key {
+        /// The index in ``HistoryIndex/keys``.
+        let number: Int
         let name: String
         /// Nil while no step has shown whether the key is a list or a register.
         var isList: Bool?
@@ -63,7 +65,7 @@ struct HistoryIndex {
         let key: Int = keyByName[step.key] ?? keys.count
         if key == keys.count {
             keyByName[step.key] = key
-            keys.append(Key(name: step.key))
+            keys.append(Key(number: key, name: step.key))
         }
         let (isList, written): (Bool?, Int?) =
             switch step {

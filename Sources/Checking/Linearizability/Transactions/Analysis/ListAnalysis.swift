@@ -2,15 +2,8 @@
 
 /// Finds the anomalies and dependencies of one list. The longest read gives the order of the appends.
 struct ListAnalysis {
-    private let index: HistoryIndex
-    private let keyNumber: Int
-    private let key: HistoryIndex.Key
-
-    init(_ index: HistoryIndex, key: Int) {
-        self.index = index
-        keyNumber = key
-        self.key = index.keys[key]
-    }
+    let index: HistoryIndex
+    let key: HistoryIndex.Key
 
     func run(_ graph: inout DependencyGraph, _ findings: inout Findings) {
         guard let longest = key.reads.max(by: { $0.values.count < $1.values.count }) else { return }
@@ -101,7 +94,7 @@ struct ListAnalysis {
             DependencyGraph.End(index.writes[write].transaction, write: write)
         }
         for (earlier, later) in zip(order, order.dropFirst()) {
-            graph.add(.writeWrite, from: writer(earlier), to: writer(later), key: keyNumber)
+            graph.add(.writeWrite, from: writer(earlier), to: writer(later), key: key.number)
         }
         var readersOfAll: [DependencyGraph.End] = []
         for read in key.reads {
@@ -111,11 +104,12 @@ struct ListAnalysis {
                 guard index.isVisible(last, in: key, to: read.transaction, &findings) else {
                     continue
                 }
-                graph.add(.writeRead, from: writer(last), to: reader, key: keyNumber)
+                graph.add(.writeRead, from: writer(last), to: reader, key: key.number)
             }
             if read.externalCount < order.count {
                 graph.add(
-                    .readWrite, from: reader, to: writer(order[read.externalCount]), key: keyNumber)
+                    .readWrite, from: reader, to: writer(order[read.externalCount]), key: key.number
+                )
             } else {
                 readersOfAll.append(reader)
             }
@@ -127,9 +121,9 @@ struct ListAnalysis {
             .map(writer)
         if let last = order.last {
             for later in unobserved {
-                graph.add(.writeWrite, from: writer(last), to: later, key: keyNumber)
+                graph.add(.writeWrite, from: writer(last), to: later, key: key.number)
             }
         }
-        graph.addAntiDependencies(from: readersOfAll, to: unobserved, key: keyNumber)
+        graph.addAntiDependencies(from: readersOfAll, to: unobserved, key: key.number)
     }
 }

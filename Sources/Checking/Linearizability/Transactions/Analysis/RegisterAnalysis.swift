@@ -20,15 +20,8 @@ struct RegisterAnalysis {
         var lastInvocation: Int
     }
 
-    private let index: HistoryIndex
-    private let keyNumber: Int
-    private let key: HistoryIndex.Key
-
-    init(_ index: HistoryIndex, key: Int) {
-        self.index = index
-        keyNumber = key
-        self.key = index.keys[key]
-    }
+    let index: HistoryIndex
+    let key: HistoryIndex.Key
 
     func run(_ graph: inout DependencyGraph, _ findings: inout Findings) {
         var versions: [Version] = []
@@ -57,7 +50,7 @@ struct RegisterAnalysis {
             let reader: End = End(read.transaction, write: write)
             guard versions[version].readers.last?.node != reader.node else { continue }
             let transaction: RecordedTransaction = index.transactions[read.transaction]
-            graph.add(.writeRead, from: versions[version].writer, to: reader, key: keyNumber)
+            graph.add(.writeRead, from: versions[version].writer, to: reader, key: key.number)
             versions[version].readers.append(reader)
             versions[version].firstCompletion = min(
                 versions[version].firstCompletion, transaction.acknowledged)
@@ -65,13 +58,13 @@ struct RegisterAnalysis {
                 versions[version].lastInvocation, transaction.invoked)
         }
 
-        graph.addAntiDependencies(from: readersOfEmpty, to: versions.map(\.writer), key: keyNumber)
+        graph.addAntiDependencies(from: readersOfEmpty, to: versions.map(\.writer), key: key.number)
         for version in versions.indices {
             let readers: [End] = versions[version].readers
             let successors: [End] = readers.compactMap { reader in
                 versionByWriter[reader.node].map { versions[$0].writer }
             }
-            graph.addAntiDependencies(from: readers, to: successors, key: keyNumber)
+            graph.addAntiDependencies(from: readers, to: successors, key: key.number)
             // A reader that also writes could be the target of its own real-time edge.
             versions[version].readers = readers.filter { versionByWriter[$0.node] == nil }
         }
@@ -85,11 +78,11 @@ struct RegisterAnalysis {
         // The versions before this position already have a link from outside the chain.
         var linked: Int = 0
         for (position, version) in versions.enumerated() {
-            let first: Int = invocations.firstIndex(above: version.firstCompletion)
+            let first: Int = invocations.partitionIndex { $0 > version.firstCompletion }
             let hub: End = graph.addHub()
-            graph.add(.inferredWriteWrite, from: version.writer, to: hub, key: keyNumber)
+            graph.add(.inferredWriteWrite, from: version.writer, to: hub, key: key.number)
             for reader in version.readers {
-                graph.add(.inferredReadWrite, from: reader, to: hub, key: keyNumber)
+                graph.add(.inferredReadWrite, from: reader, to: hub, key: key.number)
             }
             // The version must not precede itself, so the hub enters the chain after it and links to earlier
             // positions directly. These ranges overlap only in a history that has a cycle anyway.
