@@ -73,7 +73,8 @@ package struct Progress: Sendable {
 
     /// The upper limit of the retransmission timeout, in heartbeat intervals.
     private static let maximumRetransmitIntervals: UInt64 = 64
-    /// Each multiple of this many bytes in flight allows one more heartbeat interval for a reply, before any backoff.
+    /// Each multiple of this many bytes in flight adds one heartbeat interval to the base retransmission timeout.
+    /// Backoff then multiplies that base.
     ///
     /// A large entry takes long to transfer, and retransmitting it too early would only delay it further.
     private static let bytesPerInterval: UInt64 = 1 << 20
