@@ -61,7 +61,8 @@ package struct Progress: Sendable {
     /// In replicate mode, when a heartbeat reply last showed a changed `received` index, or when entries were sent with
     /// none in flight, whichever is later.
     private var lastProgress = MonotonicTime.zero
-    /// The retransmission timeout, in heartbeat intervals.
+    /// The backoff factor: the retransmission timeout is this multiple of its base, which is at least one heartbeat
+    /// interval.
     ///
     /// A retransmission doubles it, up to a limit (RFC 6298 §5.5). An acknowledgment of new entries halves it, unless
     /// it is the first after a retransmission. Without this backoff, on a connection whose delay exceeds the timeout,
@@ -71,7 +72,7 @@ package struct Progress: Sendable {
     /// shorten the retransmission timeout.
     private var hasRetransmitted = false
 
-    /// The upper limit of the retransmission timeout, in heartbeat intervals.
+    /// The upper limit of the backoff factor by which the base retransmission timeout is multiplied.
     private static let maximumRetransmitIntervals: UInt64 = 64
     /// Each multiple of this many bytes in flight adds one heartbeat interval to the base retransmission timeout.
     /// Backoff then multiplies that base.
