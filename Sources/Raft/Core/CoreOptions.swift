@@ -47,7 +47,8 @@ public struct CoreOptions: Sendable, Hashable {
     /// The maximum number of reads that may wait on one member, for example for a read index or for entries to be
     /// applied.
     ///
-    /// On a leader, it also limits the read index requests that wait for leadership to be confirmed.
+    /// The same number limits a second, separate queue on a leader: the read index requests that wait for leadership to
+    /// be confirmed.
     public var waitingReads = 16_384
 
     /// Whether heartbeats are due at multiples of their interval, so that those of all groups in a

@@ -53,7 +53,7 @@ package struct Progress: Sendable {
     /// The index before `next` when the latest periodic heartbeat left. In replicate mode, that is the last index sent.
     /// One interval later, it becomes `sentBeforePreviousHeartbeat`, which is used to detect lost append messages.
     private var sentBeforeHeartbeat: LogIndex = .zero
-    /// The index before `next` when the periodic heartbeat before the latest one left.
+    /// The index before `next` two periodic heartbeats ago. Entries up to it have had a whole interval to arrive.
     private var sentBeforePreviousHeartbeat: LogIndex = .zero
     /// The last index that the follower had received, according to its latest heartbeat reply.
     private var lastReceived: LogIndex?

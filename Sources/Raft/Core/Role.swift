@@ -24,9 +24,9 @@ public enum Role: UInt8, Sendable, Hashable, CustomStringConvertible {
 
 /// A member's role, term and leader at one moment.
 public struct RoleState: Sendable, Hashable {
-    /// Whether the member was a follower, a pre-candidate, a candidate or the leader at that moment.
+    /// Whether the member was a follower, a pre-candidate, a candidate or the leader when this value was taken.
     public var role: Role
-    /// The member's current term at that moment.
+    /// The member's current term when this value was taken.
     public var term: Term
     /// The leader of the term, if known.
     public var leader: MemberID?
