@@ -2,7 +2,7 @@
 
 /// The permanent id of a member within its group.
 ///
-/// The id is small because it is part of every ``StreamID``.
+/// The id is small because it is part of every `StreamID`.
 public struct MemberID: Hashable, Comparable, Sendable, CustomStringConvertible {
     /// The id as a number from 1 to 65,535.
     public let rawValue: UInt16
@@ -136,6 +136,7 @@ public struct ClusterID: Hashable, Sendable, CustomStringConvertible {
 ///
 /// Each command in the log carries its stream id and sequence number. The proposing member uses
 /// them to match outputs to waiting callers.
+@_documentation(visibility: internal)
 public struct StreamID: Hashable, Comparable, Sendable {
     /// The encoded id: a set top bit, a 16-bit member id and a 47-bit incarnation number.
     public let rawValue: UInt64

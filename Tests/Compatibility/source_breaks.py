@@ -35,6 +35,10 @@ IRRELEVANT = re.compile(
     r"(@inlinable|@discardableResult|@frozen|@safe|nonisolated|final|indirect|convenience) "
 )
 
+# Not recorded, because internal changes add and remove them: conformances to protocols of internal
+# modules, and the Copyable that a graph shows for any conformance in an extension.
+INCIDENTAL = re.compile(r": conforms to (SwiftRaft\w+\.\w+|Swift\.Copyable)$")
+
 
 def output(*command):
     return subprocess.run(command, cwd=ROOT, check=True, text=True, stdout=subprocess.PIPE).stdout
@@ -51,13 +55,40 @@ def symbol_graphs(modules, sources):
     maps = [f"-fmodule-map-file={path}" for path in sorted(sources.rglob("module.modulemap"))]
     with tempfile.TemporaryDirectory(prefix="symbols-") as folder:
         for product in library_products():
+            # Only a graph at the internal level has what is hidden from the documentation.
             output(
                 *("swift", "symbolgraph-extract", "-module-name", product, "-I", modules),
-                *("-target", target, "-minimum-access-level", "public", "-output-dir", folder),
+                *("-target", target, "-minimum-access-level", "internal", "-output-dir", folder),
                 *("-skip-synthesized-members", "-skip-inherited-docs"),
                 *(word for flag in maps for word in ("-Xcc", flag)),
             )
-        return [json.loads(path.read_text()) for path in sorted(Path(folder).glob("*.json"))]
+        graphs = [json.loads(path.read_text()) for path in sorted(Path(folder).glob("*.json"))]
+    return public_parts(graphs)
+
+
+def public_parts(graphs):
+    """The graphs without what is not public, has an underscored name, or is within such a type."""
+    symbols = [symbol for graph in graphs for symbol in graph["symbols"]]
+    excluded = {
+        symbol["identifier"]["precise"]
+        for symbol in symbols
+        if symbol["accessLevel"] not in ("public", "open")
+        or any(name.startswith("_") for name in symbol["pathComponents"])
+    }
+    links = [link for graph in graphs for link in graph["relationships"]]
+    owners = {link["source"]: link["target"] for link in links if link["kind"] == "memberOf"}
+
+    def is_public(key):
+        return key not in excluded and (key not in owners or is_public(owners[key]))
+
+    for graph in graphs:
+        graph["symbols"] = [s for s in graph["symbols"] if is_public(s["identifier"]["precise"])]
+        graph["relationships"] = [
+            link
+            for link in graph["relationships"]
+            if is_public(link["source"]) and is_public(link["target"])
+        ]
+    return graphs
 
 
 def spelling(symbol):
@@ -187,7 +218,8 @@ def main():
     built = Path(built or output("swift", "build", "--show-bin-path").strip()).resolve()
     current = declarations(symbol_graphs(built / "Modules", options.sources.resolve()))
     if options.record:
-        options.record.write_text("".join(f"{line}\n" for line in sorted(current)))
+        recorded = sorted(line for line in current if not INCIDENTAL.search(line))
+        options.record.write_text("".join(f"{line}\n" for line in recorded))
         return 0
 
     known, found = read_lines(KNOWN), set()

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// The state that a member must persist in addition to its log (dissertation Figure 3.1).
+@_documentation(visibility: internal)
 public struct HardState: Hashable, Sendable {
     /// The member's current term.
     public var term: Term

@@ -5,6 +5,7 @@
 /// The batch itself answers commands that a client session or an idempotency token marks as duplicate or invalid, so
 /// they never reach the state machine. It keeps only the outcomes that a caller on this member is waiting for. Other
 /// outcomes, which are the majority on a follower, are computed and discarded.
+@_documentation(visibility: internal)
 public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     /// The state machine's output type.
     public typealias Output = Machine.Output

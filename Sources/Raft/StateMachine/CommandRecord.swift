@@ -9,6 +9,7 @@
 ///
 /// The header holds no reference to the entry, because reference counting would cost more than many
 /// commands do.
+@_documentation(visibility: internal)
 public struct CommandHead: Sendable {
     /// What a record in a log entry holds: a command, with or without an identity for retries, or a session operation.
     enum Form: UInt8, Sendable {
@@ -102,6 +103,7 @@ public struct CommandHead: Sendable {
 }
 
 /// A command in a log entry, for inspecting the command without applying it.
+@_documentation(visibility: internal)
 public struct CommandRecord: Sendable {
     let head: CommandHead
     /// The command's bytes.
@@ -256,6 +258,7 @@ public enum CommandOutcome<Output: Sendable>: Sendable {
 }
 
 /// A command's outcome, identified by its sequence number.
+@_documentation(visibility: internal)
 public struct AppliedCommand<Output: Sendable>: Sendable {
     /// The command's sequence number in the proposing member's command stream.
     public let sequence: UInt64

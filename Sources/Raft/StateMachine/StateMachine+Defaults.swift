@@ -87,6 +87,7 @@ extension StateMachine where Self: ~Copyable {
     /// This method is inlinable so that it is specialized in the state machine's module. That costs
     /// 2 ns per command, compared with 24 ns for a generic call across modules.
     @inlinable
+    @_documentation(visibility: internal)
     public mutating func applyBatch(_ batch: inout ApplyBatch<Self>) {
         if !batch.isContinued {
             advance(to: batch.context.now)

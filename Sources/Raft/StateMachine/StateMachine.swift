@@ -266,6 +266,7 @@ public protocol StateMachine: ~Copyable, SendableMetatype {
     // MARK: Library hooks
 
     /// Applies the commands of one entry. Do not implement this method; see ``ApplyBatch``.
+    @_documentation(visibility: internal)
     mutating func applyBatch(_ batch: inout ApplyBatch<Self>)
 
     /// Support for ``DiskStateMachine``, or `nil` for other types. Do not implement this property.

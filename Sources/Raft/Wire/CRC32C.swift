@@ -5,6 +5,7 @@ internal import CSwiftRaftChecksum
 /// The CRC-32C (Castagnoli) checksum, as specified in RFC 3720 §B.4.
 ///
 /// It uses the CPU's CRC instruction where available, and otherwise slicing-by-8 table lookups.
+@_documentation(visibility: internal)
 public enum CRC32C {
     /// Returns the checksum of some bytes, optionally continuing an earlier checksum.
     /// - Parameters:

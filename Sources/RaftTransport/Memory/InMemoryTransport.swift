@@ -6,6 +6,7 @@ internal import SwiftRaftPlatform
 /// One member's endpoint on an ``InMemoryNetwork``.
 ///
 /// This class is thread-safe. It delivers events on its own thread.
+@_documentation(visibility: internal)
 public final class InMemoryTransport: Transport {
     private enum Life {
         case created

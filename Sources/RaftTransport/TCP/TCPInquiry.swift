@@ -4,6 +4,7 @@ public import Raft
 public import SwiftRaftPlatform
 
 /// A query for the member at an address, for joining a cluster when only an address is known.
+@_documentation(visibility: internal)
 public enum TCPInquiry {
     /// Returns the member at an address, and the contact string of that member or of `subject`.
     ///

@@ -9,6 +9,7 @@ internal import SwiftRaftPlatform
 ///
 /// The data goes to `NAME.part`, which is renamed at the end or removed when the writer is
 /// destroyed. All methods block. This class is thread-safe.
+@_documentation(visibility: internal)
 public final class BackupWriter: Sendable {
     private let path: String
     private let directory: String

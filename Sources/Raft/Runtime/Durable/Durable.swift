@@ -6,10 +6,13 @@
 /// instance keeps its files in a temporary directory under `$TMPDIR`.
 public final class Durable<Machine: DurableStateMachine>: StateMachine {
     /// The command type of the wrapped state machine.
+    @_documentation(visibility: internal)
     public typealias Command = Machine.Command
     /// The output type of the wrapped state machine.
+    @_documentation(visibility: internal)
     public typealias Output = Machine.Output
     /// The external values that the wrapped state machine is opened with.
+    @_documentation(visibility: internal)
     public typealias Environment = Machine.Environment
 
     private let store: DurableStore<Machine>
@@ -96,6 +99,7 @@ public final class Durable<Machine: DurableStateMachine>: StateMachine {
     }
 
     /// Applies those commands of an entry that the state does not reflect yet.
+    @_documentation(visibility: internal)
     public func applyBatch(_ batch: inout ApplyBatch<Durable>) {
         while let head = batch.next() {
             do throws(DecodingFailure) { try apply(head, of: &batch) } catch {

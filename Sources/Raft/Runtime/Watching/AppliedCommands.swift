@@ -36,6 +36,7 @@ public struct AppliedCommands<Machine: StateMachine & ~Copyable>: AsyncSequence,
     /// A command with its position and output.
     public typealias Element = ExecutedCommand<Machine.Command, Machine.Output>
     /// The error that the sequence throws.
+    @_documentation(visibility: internal)
     public typealias Failure = AppliedCommandsError
 
     /// The log position after which the sequence of commands starts.
@@ -43,11 +44,13 @@ public struct AppliedCommands<Machine: StateMachine & ~Copyable>: AsyncSequence,
     let history: CommandHistory
 
     /// Creates an iterator that starts after ``position``.
+    @_documentation(visibility: internal)
     public func makeAsyncIterator() -> AsyncIterator {
         AsyncIterator(history: history, position: position)
     }
 
     /// An iterator over applied commands. It retains at most one log entry.
+    @_documentation(visibility: internal)
     public struct AsyncIterator: AsyncIteratorProtocol {
         private let history: CommandHistory
         /// The position of the last delivered command, or the start of the sequence.

@@ -3,6 +3,7 @@
 /// Describes the last log entry that a snapshot covers, from the first bytes of its file.
 ///
 /// Use this type to describe a snapshot that you read in parts. Unlike ``Backup``, it does not verify the file.
+@_documentation(visibility: internal)
 public struct SnapshotHeader: Sendable {
     /// The cluster in which the snapshot was taken.
     public let cluster: ClusterID

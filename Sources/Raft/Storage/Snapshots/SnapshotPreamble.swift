@@ -5,6 +5,7 @@
 /// Use this type to convert a snapshot to another format without loading it into memory. Call
 /// ``skipRecord(in:)`` until ``isComplete`` is `true`. The bytes that your state machine wrote come
 /// next, followed by the library's trailer. This type does not verify the file's checksum.
+@_documentation(visibility: internal)
 public struct SnapshotPreamble: Sendable {
     /// The kind of record that comes next in the snapshot file. A count says how many records of that kind remain.
     private enum Record {

@@ -4,6 +4,7 @@
 ///
 /// Jobs complete in the order in which they were created, so an entry is never durable before its
 /// term is.
+@_documentation(visibility: internal)
 public struct LogJob: Sendable {
     /// The job's sequence number, which completions refer to.
     public let sequence: UInt64
@@ -32,6 +33,7 @@ public struct LogJob: Sendable {
 }
 
 /// A notification that log jobs have become durable.
+@_documentation(visibility: internal)
 public struct LogJobsDone: Sendable {
     /// The sequence number of the last durable log job. All earlier jobs are durable too.
     public let through: UInt64
@@ -46,6 +48,7 @@ public struct LogJobsDone: Sendable {
 }
 
 /// A request to read entries from disk that are no longer in memory.
+@_documentation(visibility: internal)
 public struct LogReadJob: Sendable {
     /// The first index to read.
     public let from: LogIndex
@@ -66,6 +69,7 @@ public struct LogReadJob: Sendable {
 }
 
 /// A position in the log's segment files.
+@_documentation(visibility: internal)
 public struct LogPosition: Hashable, Comparable, Sendable {
     /// The number of the log segment file.
     public let segment: UInt64
@@ -85,6 +89,7 @@ public struct LogPosition: Hashable, Comparable, Sendable {
 }
 
 /// The position of a batch of records that starts with a given entry.
+@_documentation(visibility: internal)
 public struct LogPlacement: Hashable, Sendable {
     /// The first entry of the batch.
     public let index: LogIndex
