@@ -47,6 +47,22 @@ def cut_power(cluster, disks, count):
     say(f"{real} power cuts lost unsynced data")
 
 
+def exceed_limits(cluster):
+    """Endless statements fail. `check_rows` later shows that they have added and lost no row."""
+    digits = ", ".join(f"({digit})" for digit in range(10))
+    endless = f"WITH d(n) AS (VALUES {digits}) SELECT count(*) FROM d" + ", d" * 13
+    insert = f"INSERT INTO rows SELECT 'undone', 0 UNION ALL SELECT 'endless', ({endless})"
+    for verb, sql, unit in (("execute", insert, "steps"), ("query", endless, "seconds")):
+        words = [cluster.program, verb, sql]
+        done = subprocess.run(
+            words, check=False, env=cluster.env, capture_output=True, text=True, timeout=60
+        )
+        is_limited = "exceeded its limit" in done.stderr and unit in done.stderr
+        expect(done.returncode == 1 and is_limited, f"an endless {verb} gave {done.stderr!r}")
+        cluster.await_rows(100)
+    say("an endless command and an endless query have failed at their limits")
+
+
 def body(options):
     files = [EXAMPLE / "Package.swift", *EXAMPLE.glob("Sources/*/*")]
     lines = sum(path.read_text().count("\n") for path in files)
@@ -64,6 +80,7 @@ def body(options):
         cluster = end.enter_context(Cluster(program, [d.mountpoint / "data" for d in disks]))
         # The padding fills the log, so that snapshots and compaction meet the faults too.
         with cluster.inserting("length(?2)", 4000):
+            exceed_limits(cluster)
             kill_members(cluster, options.kills)
             cut_power(cluster, disks, options.cuts)
             cluster.await_rows(16_000, 120)

@@ -39,7 +39,8 @@ func runMember(_ number: Int, in directory: String, joining: Bool = false) async
     if joining { configuration = try await transport.join(through: peers, in: files) }
     configuration.options.windowBytes = 16 << 20
     try await RaftNode<Durable<Database>>.with(
-        configuration, transport: transport, fileSystem: files, observe: { log("\(number): \($0)") }
+        configuration, environment: Database.Limits(), transport: transport, fileSystem: files,
+        observe: { log("\(number): \($0)") }
     ) { node in
         try await ClientService(node, listen: addresses[number + 2], secret: nil, queries: [select])
             .run()
