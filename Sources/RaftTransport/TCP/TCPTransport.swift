@@ -139,6 +139,7 @@ public final class TCPTransport: Transport {
 
     /// The secret with which peers authenticate.
     var secret: ClusterSecret? { endpoint.secret }
+    var isStopped: Bool { shared.isStopped }
     /// True if peers present certificates.
     var usesTLS: Bool { endpoint.tls != nil }
 
@@ -333,7 +334,7 @@ public final class TCPTransport: Transport {
     ///
     /// It waits until the sockets are closed, unless the event loop is shared and you call it from another thread. In
     /// that case it returns immediately, and the sockets close in the next iteration. A delivery that is in progress
-    /// still completes.
+    /// still completes. A node's `run()` waits for that iteration.
     public func stop() {
         guard let last = shared.end() else { return }
         let endpoint = endpoint

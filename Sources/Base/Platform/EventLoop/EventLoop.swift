@@ -118,6 +118,9 @@ public final class EventLoop: @unchecked Sendable {
     /// Whether the caller is on the loop's thread.
     public var isCurrent: Bool { thread.load(ordering: .relaxed) == UInt(pthread_self()) }
 
+    /// Whether the loop has begun to run. Any thread may read it.
+    package var hasStarted: Bool { wasStarted.load(ordering: .acquiring) }
+
     /// Reads the clock again in the middle of a long turn.
     public func refreshNow() { now = SystemClock.monotonicNanoseconds() }
 
