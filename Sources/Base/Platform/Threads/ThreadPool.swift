@@ -5,6 +5,7 @@
 /// No task is tied to a thread, so a task that blocks delays the others only if all threads block.
 /// A task is in the run queue at most once, which bounds the queue. Thread-safe.
 package final class ThreadPool: @unchecked Sendable {
+    private let name: String
     private let lock = Lock()
     private let workAvailable = Condition()
     private let timerChanged = Condition()
@@ -12,6 +13,8 @@ package final class ThreadPool: @unchecked Sendable {
     private var first: PoolTask?
     private var last: PoolTask?
     private var sleepingThreads = 0
+    /// The number of threads that must end, because `withExtraThread` calls have returned.
+    private var surplusThreads: Int = 0
     /// True from signalling a thread until it runs. That thread wakes the next if tasks remain.
     private var isWakingThread = false
     /// The number of `deferringWakeUps` calls in progress.
@@ -30,6 +33,7 @@ package final class ThreadPool: @unchecked Sendable {
     ///   - hasTimer: Whether to start one more thread, which serves `PoolTask.Next.at`.
     package init(name: String, threads: Int, hasTimer: Bool = false) {
         precondition(threads > 0, "pool \(name): thread count \(threads) must be positive")
+        self.name = name
         for number in 1...threads { Thread.spawn(name: "\(name)-\(number)") { self.runTasks() } }
         if hasTimer { Thread.spawn(name: "\(name)-timer") { self.runTimer() } }
     }
@@ -50,6 +54,15 @@ package final class ThreadPool: @unchecked Sendable {
             work()
             return .finished
         }
+    }
+
+    /// Adds a thread to the pool until `body` returns, so that a long task does not delay the others.
+    ///
+    /// Call it only from a task of this pool. The number of tasks then bounds the number of extra threads.
+    package func withExtraThread(_ body: () -> Void) {
+        Thread.spawn(name: "\(name)-x") { self.runTasks() }
+        body()
+        lock.withLock { surplusThreads += 1 }
     }
 
     /// Wakes no thread until `body` returns, so that the tasks it schedules run in one burst.
@@ -105,12 +118,17 @@ package final class ThreadPool: @unchecked Sendable {
             lock.lock()
             finishRun(of: task, next)
         }
-        lock.unlock()
+        // A surplus thread may have been woken for a task, which another thread must now take.
+        unlockAndWake()
     }
 
-    /// Takes the first task from the run queue, or returns `nil` once the pool has stopped.
+    /// Takes the first task from the run queue, or returns `nil` if the calling thread must end.
     private func waitForTask() -> PoolTask? {
         while true {
+            if surplusThreads > 0 {
+                surplusThreads -= 1
+                return nil
+            }
             if let task = first {
                 first = task.successor.take()
                 if first == nil { last = nil }

@@ -25,6 +25,8 @@ struct DiskPools: Sendable {
     let log = ThreadPool(name: "raft-log", threads: 8)
     /// Reads old entries, prepares segments, and writes and loads snapshots.
     let background = ThreadPool(name: "raft-reader", threads: 4)
+    /// Whether the background pool gets an extra thread while this group restores a snapshot. Each node has its own copy.
+    var addsThreadForRestore: Bool = false
     private let valuePool: Locked<ThreadPool?> = Locked(nil)
 
     /// Reads and writes value files, which must not wait behind snapshots. Its threads start at the first use.
@@ -54,5 +56,20 @@ struct DiskPools: Sendable {
             }
         }
         return isSlow ? background : nil
+    }
+
+    /// Runs a batch of log jobs on the pool that ``offload(_:)`` has chosen.
+    ///
+    /// A restore can take hours. Without an extra thread, a few restores would occupy the whole background pool, and no
+    /// other group could start or write a snapshot.
+    func run(
+        _ batch: inout [LogWriter.Job], in fileSystem: any FileSystem,
+        _ body: (inout [LogWriter.Job]) -> Void
+    ) {
+        let recovers: Bool = batch.contains { if case .recover = $0 { true } else { false } }
+        guard recovers, (try? SnapshotStore.indexes(in: fileSystem))?.isEmpty == false else {
+            return body(&batch)
+        }
+        background.withExtraThread { body(&batch) }
     }
 }
