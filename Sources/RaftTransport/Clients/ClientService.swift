@@ -17,7 +17,7 @@ internal import SwiftRaftPlatform
 public final class ClientService<Machine: StateMachine & ~Copyable>: Sendable {
     /// The address on which the service listens, as `host:port`.
     public let address: String
-    private let node: RaftNode<Machine>
+    let node: RaftNode<Machine>
     private let tls: TLSCredentials?
     private let latestMetrics: Locked<ClientServiceMetrics>
     /// The service's event loop and sockets, until `run()` takes them.
@@ -75,6 +75,11 @@ public final class ClientService<Machine: StateMachine & ~Copyable>: Sendable {
         let listener = try ServiceListener(address)
         self.address = listener.address.description
         self.node = node
+        var options: ClientServiceOptions = options
+        options.observe = { [observe = options.observe] event in
+            node.log { RaftLogEvent(.warning, event.record) }
+            observe(event)
+        }
         let driver: ServiceDriver<Machine> = try ServiceDriver(
             node, listener, secret: secret, tls: self.tls, queries: table, options: options,
             authorize: authorize)

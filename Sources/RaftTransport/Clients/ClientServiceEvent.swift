@@ -12,13 +12,15 @@ public struct ClientServiceEvent: Hashable, Sendable, CustomStringConvertible {
     public let message: String
 
     /// One line for a log: a fixed message, followed by escaped `name=value` fields.
-    public var description: String {
+    public var description: String { record.description }
+
+    var record: LogRecord {
         LogRecord(
             "refused a client",
             [
                 "reason": refusal, "address": client.address, "secret_name": client.secretName,
                 "certificate": client.certificateName, "error": message,
             ]
-        ).description
+        )
     }
 }

@@ -18,6 +18,7 @@ public struct ClientServiceOptions: Sendable {
     /// Receives refused connections and requests, at most ten per second for each reason.
     ///
     /// It runs on the service's thread, so it must return quickly. ``ClientService/metrics`` counts all refusals.
+    /// The node's `logEvents` has the same events.
     public var observe: @Sendable (ClientServiceEvent) -> Void = { _ in }
 
     /// Creates the default options.

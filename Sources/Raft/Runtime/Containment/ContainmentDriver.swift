@@ -11,9 +11,7 @@ final class ContainmentDriver: @unchecked Sendable {
     /// Records which command is being applied, in case the process crashes. It is nil until the data directory is open,
     /// after the node has stopped applying, and if crashes cannot be recorded.
     var recorder: CrashRecorder?
-    let observer: Locked<@Sendable (ContainmentEvent) -> Void> = Locked {
-        Console.write("swift-raft: \($0)\n", to: .standardError)
-    }
+    let observer: Locked<(@Sendable (ContainmentEvent) -> Void)?> = Locked(nil)
     let heldObserver: Locked<(@Sendable (HeldCommand) -> Void)?> = Locked(nil)
     /// True if the entry that is being applied is hidden from watchers, because a watcher may have
     /// crashed on it before. See ``Precautions/isUnwatched``.
@@ -25,11 +23,18 @@ final class ContainmentDriver: @unchecked Sendable {
     /// Registers a caller that waits for the result of the pending request to skip a crashing command.
     func awaitSkip(_ completion: @escaping Completion) { callers.append(completion) }
 
-    func perform(_ outputs: [ContainmentOutput]) {
+    func perform(_ outputs: [ContainmentOutput], log: LogEventFeed) {
         for output in outputs {
             switch output {
             case .event(let event):
-                observer.withLock { $0 }(event)
+                let isLogged: Bool = log.publish {
+                    RaftLogEvent(event.logLevel, event.message, event.fields)
+                }
+                if let observer = observer.withLock({ $0 }) {
+                    observer(event)
+                } else if !isLogged {
+                    Console.write("swift-raft: \(event)\n", to: .standardError)
+                }
                 if case .halted(let halt) = event.kind, halt.resolution.needsIntervention {
                     hasStalled.withLock { $0 = true }
                 }

@@ -6,7 +6,7 @@ extension RaftNode where Machine: ~Copyable {
     /// Sets the observer of events about commands that crash members: halts, skipped commands, and
     /// commands that some member could not run.
     ///
-    /// Until you call this method, the node writes these events to standard error.
+    /// Unless you call this method or read ``logEvents``, the node writes these events to standard error.
     /// - Parameter observer: Called on the event loop. It replaces the previous observer.
     public func observeContainment(_ observer: @escaping @Sendable (ContainmentEvent) -> Void) {
         lane.containment.observer.withLock { $0 = observer }

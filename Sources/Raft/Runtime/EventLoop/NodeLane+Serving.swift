@@ -39,6 +39,7 @@ extension NodeLane where Machine: ~Copyable {
             if let cluster = member.replica?.identity.cluster {
                 try? lostEntryMarker.record(member.replica?.health.lostEntry, in: cluster)
             }
+            logFeed.publish(changesTo: health)
             healthObserver.withLock { $0 }?(health)
         case .correctClock:
             if !hasRetryRecords {
@@ -80,7 +81,7 @@ extension NodeLane where Machine: ~Copyable {
     }
 
     private func carryOut(_ output: ReplicaOutput) {
-        if !output.containment.isEmpty { containment.perform(output.containment) }
+        if !output.containment.isEmpty { containment.perform(output.containment, log: logFeed) }
         timer?.heartbeats.note(output)
         // Send before writing locally, because the path to a follower's disk is longer than to this
         // member's.

@@ -60,6 +60,7 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
     let disk: DiskWorkers
     var lostEntryMarker: LostEntryMarker
     let observe: @Sendable (NodeEvent) -> Void
+    let logFeed: LogEventFeed = LogEventFeed()
 
     let inbox: NodeInbox<Request> = NodeInbox()
     var early = EarlyRequests<Request>()
@@ -121,7 +122,10 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         self.transport = transport
         addressed = transport.addressed
         self.loop = loop
-        self.observe = observe
+        self.observe = { [logFeed] event in
+            logFeed.publish { RaftLogEvent(event.logLevel, event.record) }
+            observe(event)
+        }
         lostEntryMarker = LostEntryMarker(in: fileSystem)
         let values: ValueDirectory = ValueDirectory(
             fileSystem, options: configuration.memoryBudget.map(ValueOptions.init))

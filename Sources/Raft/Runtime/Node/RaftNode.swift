@@ -140,6 +140,7 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
             }
         }
         news.end(outcome.map { .failure($0) } ?? .success(()))
+        lane.logFeed.finish()
         if let outcome { throw outcome }
     }
 
