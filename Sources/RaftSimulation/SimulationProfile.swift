@@ -70,6 +70,11 @@ public struct MemberProfile: Hashable, Sendable {
     public var placementInterval = 4 << 10
     /// The maximum offset of a member's wall clock from true time in either direction, in milliseconds.
     public var clockOffset: UInt64 = 200
+    /// The ``clockOffset`` as a `Duration`. A new value is rounded down to whole milliseconds.
+    public var clockOffsetDuration: Duration {
+        get { .milliseconds(clockOffset) }
+        set { clockOffset = Interval(newValue).nanoseconds / 1_000_000 }
+    }
     /// The maximum drift of a clock in either direction, in parts per million.
     public var clockDrift: UInt64 = 100
 

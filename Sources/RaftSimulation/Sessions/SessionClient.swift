@@ -110,7 +110,7 @@ struct SessionClient {
         let bytes = [number, UInt8(random.next(below: 6))]
         let window: UInt32 = [40, 700, 3000, 60_000][Int(random.next(below: 4))]
         return .name(
-            CommandToken(bytes, window: window), random.next(below: 6) == 0 ? 1 : 0)
+            CommandToken(bytes, windowMilliseconds: window), random.next(below: 6) == 0 ? 1 : 0)
     }
 
     private mutating func begin() -> Step {

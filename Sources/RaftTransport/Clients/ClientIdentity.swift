@@ -30,3 +30,6 @@ public enum ClientRequest<Command: Sendable>: Sendable {
     /// The client asks for the cluster's status.
     case status
 }
+
+/// Another name for ``ClientRequest``, for files that also import gRPC.
+public typealias RaftClientRequest<Command: Sendable> = ClientRequest<Command>

@@ -260,6 +260,6 @@ extension RetryIdentity {
     }
 
     static func named(_ name: String, window: UInt32 = 60_000) -> RetryIdentity {
-        .token(CommandToken(name.bytes, window: window))
+        .token(CommandToken(name.bytes, windowMilliseconds: window))
     }
 }

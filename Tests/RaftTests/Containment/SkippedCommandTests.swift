@@ -42,7 +42,7 @@ import Testing
         var batch = ProposalBatch()
         batch.append { Sum.write(command: .add(1), to: &$0) }
         batch.append(as: stamp) { Sum.write(command: .add(100), to: &$0) }
-        batch.append(as: CommandToken([7], window: 60_000)) {
+        batch.append(as: CommandToken([7], window: .seconds(60))) {
             Sum.write(command: .reset, to: &$0)
         }
         batch.append { Sum.write(command: .add(2), to: &$0) }

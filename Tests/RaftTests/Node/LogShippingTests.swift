@@ -66,7 +66,7 @@ import Testing
     }
 
     @Test func `a promoted standby has every command once, and recognizes retries`() async throws {
-        let token = CommandToken(Array("once".utf8), window: 3_600_000)
+        let token = CommandToken(Array("once".utf8), window: .seconds(3600))
         _ = try await source.node.propose(1)
         try await copy(snapshot())
         try await take(.install)

@@ -66,7 +66,7 @@ import Testing
 
     @Test func `a new cluster goes on from a backup, with members of its own`() async throws {
         let old = try await group.startAll()
-        let token = CommandToken(Array("once".utf8), window: 3_600_000)
+        let token = CommandToken(Array("once".utf8), window: .seconds(3600))
         // Each member has had commands of its own in the log.
         for running in old { for _ in 0..<5 { _ = try await running.node.propose(1) } }
         let first = try await old[0].node.propose(100, as: token)

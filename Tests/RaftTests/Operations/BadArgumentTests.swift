@@ -25,8 +25,8 @@ import Testing
         let node = group.nodes[0]
         let long = [UInt8](repeating: 1, count: 257)
         for token in [
-            CommandToken([]), CommandToken(long), CommandToken([1], window: 0),
-            CommandToken([1], window: .max),
+            CommandToken([]), CommandToken(long), CommandToken([1], window: .zero),
+            CommandToken([1], window: .seconds(Int64.max)),
         ] {
             await #expect(throws: ProposalError.rejected(.malformed)) {
                 try await node.propose(1, as: token)

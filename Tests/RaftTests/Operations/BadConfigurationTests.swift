@@ -166,7 +166,8 @@ import Testing
 
     @Test func `a token can be validated without a trap`() {
         #expect(
-            CommandToken(validating: []) == nil && CommandToken(validating: [1], window: 0) == nil)
+            CommandToken(validating: []) == nil
+                && CommandToken(validating: [1], window: .zero) == nil)
         #expect(CommandToken(validating: [1]) == CommandToken([1]))
     }
 }

@@ -55,7 +55,7 @@ private struct Collector: StateMachine {
         try commit {
             $0.append(Int64(10), as: stamp(1, ack: 0))
             $0.append(Int64(20), as: stamp(2, ack: 1))
-            $0.append(Int64(30), as: CommandToken([7], window: 500))
+            $0.append(Int64(30), as: CommandToken([7], window: .milliseconds(500)))
         }
         try commit {
             $0.append(Int64(0))

@@ -59,7 +59,7 @@ import Testing
             }
         } else if case .execute = table.use(stamp, at: index, now) {
             table.keep([1, 2, 3])
-            let token = CommandToken([UInt8(stamp.sequence % 5)], window: 300)
+            let token = CommandToken([UInt8(stamp.sequence % 5)], window: .milliseconds(300))
             if case .execute = table.tokens.use(token, for: stamp.sequence, at: index, now) {
                 table.tokens.keep([4])
             }

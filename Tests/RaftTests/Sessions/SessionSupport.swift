@@ -68,7 +68,7 @@ struct SessionMember: ~Copyable {
         _ number: Int64, once token: String, window: UInt32 = CommandToken.defaultWindow
     ) -> Result<Applied<Int64>, ProposalError> {
         var batch = ProposalBatch()
-        batch.append(number, as: CommandToken(Array(token.utf8), window: window))
+        batch.append(number, as: CommandToken(Array(token.utf8), windowMilliseconds: window))
         return propose(batch)[0].outcome.result(at: applier.index)
     }
 

@@ -27,20 +27,37 @@ public struct CommandToken: Hashable, Sendable {
     /// How long an idempotency token is safe from eviction by newer tokens, in milliseconds of cluster time.
     public static var minimumRetention: UInt32 { UInt32(SessionLimits().tokenAge) }
 
-    /// Creates an idempotency token, whose retries are recognized for `window` milliseconds.
+    /// Creates an idempotency token, whose retries are recognized for two minutes.
     ///
-    /// If the length is not in ``lengths`` or the window is not in ``windows``, a proposal with this token is rejected
-    /// as ``ProposalError/Rejection/malformed``. To find out earlier, use ``init(validating:window:)``.
-    public init(_ bytes: [UInt8], window: UInt32 = defaultWindow) {
+    /// If the length is not in ``lengths``, a proposal with this token is rejected as ``ProposalError/Rejection/malformed``.
+    public init(_ bytes: [UInt8]) { self.init(bytes, windowMilliseconds: Self.defaultWindow) }
+
+    /// Creates an idempotency token, whose retries are recognized for the given time.
+    ///
+    /// If an argument is out of range, a proposal with this token is rejected as ``ProposalError/Rejection/malformed``.
+    /// To find out earlier, use `init(validating:window:)`.
+    /// - Parameters:
+    ///   - bytes: The token's value, whose length must be in ``lengths``.
+    ///   - window: A positive time of at most one hour. It is rounded up to whole milliseconds.
+    public init(_ bytes: [UInt8], window: Duration) {
+        let (whole, rest) = Interval(window).nanoseconds.quotientAndRemainder(dividingBy: 1_000_000)
+        self.init(bytes, windowMilliseconds: UInt32(clamping: rest == 0 ? whole : whole + 1))
+    }
+
+    /// Creates an idempotency token from a window in milliseconds, such as the ``window`` of another token.
+    /// - Parameters:
+    ///   - bytes: The token's value, whose length must be in ``lengths``.
+    ///   - windowMilliseconds: For how long retries are recognized. It must be in ``windows``.
+    public init(_ bytes: [UInt8], windowMilliseconds: UInt32) {
         self.bytes = bytes
-        self.window = window
+        window = windowMilliseconds
     }
 
     /// Creates an idempotency token, or returns `nil` if an argument is out of range.
     /// - Parameters:
     ///   - bytes: The token's value, whose length must be in ``lengths``.
-    ///   - window: For how many milliseconds retries are recognized. It must be in ``windows``.
-    public init?(validating bytes: [UInt8], window: UInt32 = defaultWindow) {
+    ///   - window: For how long retries are recognized: a positive time of at most one hour.
+    public init?(validating bytes: [UInt8], window: Duration = .milliseconds(defaultWindow)) {
         self.init(bytes, window: window)
         guard isValid else { return nil }
     }
@@ -58,7 +75,7 @@ extension CommandToken: WireCodable {
             throw DecodingFailure(
                 "a valid idempotency token, not \(length) bytes for \(window) ms", at: offset)
         }
-        self.init(try reader.read(count: length), window: window)
+        self.init(try reader.read(count: length), windowMilliseconds: window)
     }
 
     /// Writes the idempotency token: a 4-byte retry window, a 1-byte length and the token's bytes.

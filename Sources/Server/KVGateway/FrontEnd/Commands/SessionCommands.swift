@@ -50,7 +50,7 @@ enum SessionCommands {
         guard let window = UInt32(exactly: window), CommandToken.windows.contains(window) else {
             return connection.refuse(.invalidExpire(id))
         }
-        let token = CommandToken(name, window: window)
+        let token = CommandToken(name, windowMilliseconds: window)
         return run(arguments.suffix(from: 4), as: .named(token), in: id, on: connection)
     }
 
