@@ -15,6 +15,8 @@ internal import SwiftRaftPlatform
 /// expires. A command takes effect at most once, however often the client retries it.
 ///
 /// Share one client among your tasks. It has one thread and one connection, on which it pipelines concurrent calls.
+///
+/// `Machine` is the members' state machine, or a ``RemoteMachine`` that describes it.
 public final class RaftClient<Machine: StateMachine & ~Copyable>: Sendable {
     private let driver: ClientDriver
     private let timeout: Duration
