@@ -42,7 +42,9 @@ extension RaftNode where Machine: ~Copyable {
     /// The group's progress in following another cluster as a standby, as this member has applied
     /// it. Read it only on the event loop.
     public var standby: StandbyState {
-        precondition(lane.loop.isCurrent, "the standby state was read outside the event loop")
+        precondition(
+            lane.loop.isCurrent,
+            "standby was read outside the node's event loop; use standbyState()")
         return lane.standby
     }
 

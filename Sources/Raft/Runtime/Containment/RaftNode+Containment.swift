@@ -27,7 +27,9 @@ extension RaftNode where Machine: ~Copyable {
     ///
     /// Access this property only on the event loop.
     public var machineVersion: MachineVersion? {
-        precondition(eventLoop.isCurrent, "machineVersion was read outside the node's event loop")
+        precondition(
+            eventLoop.isCurrent,
+            "machineVersion was read outside the node's event loop; use status()")
         return lane.member.replica?.versions.active.machine
     }
 

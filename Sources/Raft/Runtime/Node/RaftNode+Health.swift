@@ -55,10 +55,12 @@ extension RaftNode where Machine: ~Copyable {
     /// Declares that your service subtracts an offset from cluster time, because cluster time is ahead and cannot go back.
     ///
     /// ``NodeStatus/wallClockOffset`` and the clock alarm then refer to the corrected time. Call
-    /// this method on the event loop, and again after the node has loaded a state.
+    /// this method again after the node has loaded a state. Outside the event loop, it takes effect in the next iteration.
     /// - Parameter milliseconds: The offset. It is negative if your service adds to cluster time.
     public func setClockLead(milliseconds: Int64) {
-        precondition(eventLoop.isCurrent, "setClockLead was called outside the node's event loop")
+        guard eventLoop.isCurrent else {
+            return eventLoop.perform { self.setClockLead(milliseconds: milliseconds) }
+        }
         lane.member.replica?.setClockLead(milliseconds: milliseconds)
     }
 
@@ -67,13 +69,14 @@ extension RaftNode where Machine: ~Copyable {
     /// Use it if your service knows the current time from another group.
     ///
     /// Without a limit, cluster time resumes at the time of the members' wall clocks, so clocks that are ahead make
-    /// timers fire early. Set ``ReplicaOptions/clockStartTimeout``, and call this method on the event loop once the
+    /// timers fire early. Set ``ReplicaOptions/clockStartTimeout``, and call this method once the
     /// node has loaded its state. If a leader was elected before the call, it then moves cluster time forward, unless
-    /// it has already logged a command.
+    /// it has already logged a command. Outside the event loop, the call takes effect in the next iteration.
     /// - Parameter time: The latest time that the group can have now; nil to rely on the wall clocks.
     public func limitClockStart(to time: ClusterTime?) {
-        precondition(
-            eventLoop.isCurrent, "limitClockStart was called outside the node's event loop")
+        guard eventLoop.isCurrent else {
+            return eventLoop.perform { self.limitClockStart(to: time) }
+        }
         lane.member.replica?.limitClockStart(to: time, at: lane.moment)
         lane.wake()
     }
@@ -88,23 +91,21 @@ extension RaftNode where Machine: ~Copyable {
     /// Overrides ``ReplicaOptions/correctsClock``, so that this member no longer corrects cluster
     /// time automatically.
     ///
-    /// Use it for a group that has begun to share its time with other groups. Call it on the event
-    /// loop.
+    /// Use it for a group that has begun to share its time with other groups. Outside the event
+    /// loop, it takes effect in the next iteration.
     public func stopCorrectingClock() {
-        precondition(
-            eventLoop.isCurrent, "stopCorrectingClock was called outside the node's event loop")
+        guard eventLoop.isCurrent else { return eventLoop.perform { self.stopCorrectingClock() } }
         lane.member.replica?.timekeeper.mayCorrect = false
     }
 
     /// Reports the status like ``status(_:)``, but on a degraded member does not wait for a partly
     /// applied entry.
     ///
-    /// Call it on the event loop.
+    /// Outside the event loop, it is the same as ``status(_:)``.
     /// - Parameter body: Called once on the event loop, possibly before this method returns. The
     ///   status may have no state hash.
     public func promptStatus(_ body: @escaping @Sendable (NodeStatus) -> Void) {
-        precondition(eventLoop.isCurrent, "promptStatus was called outside the node's event loop")
-        guard lane.isHalfway, lane.member.replica?.health.symptom != nil else {
+        guard eventLoop.isCurrent, lane.isHalfway, lane.member.replica?.health.symptom != nil else {
             return status(body)
         }
         body(lane.status(at: lane.moment))

@@ -40,7 +40,8 @@ extension RaftNode where Machine: ~Copyable {
     /// Access this property only on the event loop.
     public var configuration: Configuration? {
         precondition(
-            eventLoop.isCurrent, "the members were asked for on another thread than the loop's")
+            eventLoop.isCurrent,
+            "configuration was read outside the node's event loop; use status()")
         return lane.member.replica?.core.configuration
     }
 

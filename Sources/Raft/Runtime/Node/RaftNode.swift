@@ -22,8 +22,8 @@ public import SwiftRaftPlatform
 /// blocks. It is either the node's own ``RaftEventLoop`` or one shared with the transport and your
 /// server. A second thread writes and syncs the log, and a third reads old entries from disk.
 ///
-/// You can call the node from any thread unless a declaration says otherwise. Calls made on the
-/// event loop avoid a thread hop.
+/// You can call the node from any thread, except for a few synchronous reads that trap outside the
+/// event loop. <doc:SharingAnEventLoop> lists them. Calls made on the event loop avoid a thread hop.
 public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
     /// A callback that receives a batch's results in one or more parts, each result exactly once.
     public typealias ProposalCompletion =
@@ -259,7 +259,7 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
     /// Reads like ``readInParts(_:timeout:body:failure:)``, but before this method returns if the
     /// read does not have to wait.
     ///
-    /// Call this method only on the event loop, and not from one of the node's callbacks.
+    /// Do not call this method from one of the node's callbacks. Outside the event loop, it only queues the read.
     /// - Parameters:
     ///   - consistency: The consistency level of the read.
     ///   - body: Called when the read can be served, and again in later iterations until it
@@ -270,7 +270,7 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
         body: @escaping @Sendable (borrowing Machine, ReadContext) -> Bool,
         failure: @escaping @Sendable (ReadError) -> Void
     ) {
-        precondition(loop.isCurrent, "readInline was called outside the node's event loop")
+        guard loop.isCurrent else { return readInParts(consistency, body: body, failure: failure) }
         lane.readAtOnce(consistency, .init(body: body, failure: failure))
     }
 
@@ -281,7 +281,7 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
     public var isStateSound: Bool {
         guard loop.isCurrent else {
             precondition(
-                lane.isBlocking, "the state was asked about on another thread than the loop's")
+                lane.isBlocking, "isStateSound was read outside the node's event loop")
             return lane.applier.stateFailure == nil
         }
         return lane.isBlocking || !lane.lifecycle.isLoaded || lane.applier.stateFailure == nil
@@ -304,7 +304,8 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
     ///
     /// Access this property only on the event loop.
     public var clusterTime: ClusterTime {
-        precondition(loop.isCurrent, "cluster time was asked for on another thread than the loop's")
+        precondition(
+            loop.isCurrent, "clusterTime was read outside the node's event loop; use status()")
         return lane.clusterTime
     }
 
@@ -313,7 +314,7 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
     /// While this is `true`, do not propose commands that grow the data, on any member. That leaves
     /// space for commands that remove data. Access this property only on the event loop.
     public var refusesGrowth: Bool {
-        precondition(loop.isCurrent, "room was asked for on another thread than the loop's")
+        precondition(loop.isCurrent, "refusesGrowth was read outside the node's event loop")
         return lane.refusesGrowth
     }
 
@@ -323,7 +324,8 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
     /// While no state is loaded, it creates and shows an instance in the initial state.
     /// - Parameter body: Reads the state. It must not call the node.
     public func glance<Result>(_ body: (borrowing Machine) -> Result) -> Result {
-        precondition(loop.isCurrent, "a glance from another thread than the loop's")
+        precondition(
+            loop.isCurrent, "glance was called outside the node's event loop; use read(.stale)")
         precondition(
             !lane.isBlocking,
             "a blocking state machine cannot be read on the event loop; use read(.stale)")
