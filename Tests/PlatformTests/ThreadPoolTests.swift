@@ -92,6 +92,31 @@ import Testing
         #expect(!worker.submit(0))
     }
 
+    @Test func `adds at most 64 threads for long tasks, and can add them again later`() async throws
+    {
+        let pool = ThreadPool(name: "test", threads: 1)
+        defer { pool.stop() }
+        for _ in 0..<2 {
+            let (gate, begun, ended) = (Gate(), Locked(0), Locked(0))
+            defer { gate.open() }
+            for _ in 0..<100 {
+                pool.run {
+                    pool.withExtraThread {
+                        begun.withLock { $0 += 1 }
+                        gate.wait()
+                    }
+                    ended.withLock { $0 += 1 }
+                }
+            }
+            #expect(try await onThread { eventually { begun.withLock { $0 >= 65 } } })
+            // Start some threads elsewhere, which gives a pool without a limit the time to do the same.
+            for _ in 0..<10 { try await onThread {} }
+            #expect(begun.withLock { $0 } == 65)
+            gate.open()
+            #expect(try await onThread { eventually { ended.withLock { $0 == 100 } } })
+        }
+    }
+
     @Test func `refuses to watch a descriptor for a pooled loop`() {
         let pool = ThreadPool(name: "test", threads: 1, hasTimer: true)
         defer { pool.stop() }

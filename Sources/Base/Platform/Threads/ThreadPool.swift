@@ -5,6 +5,9 @@
 /// No task is tied to a thread, so a task that blocks delays the others only if all threads block.
 /// A task is in the run queue at most once, which bounds the queue. Thread-safe.
 package final class ThreadPool: @unchecked Sendable {
+    /// The largest number of threads that `withExtraThread` adds at one time.
+    private static let extraThreadLimit: Int = 64
+
     private let name: String
     private let lock = Lock()
     private let workAvailable = Condition()
@@ -13,6 +16,8 @@ package final class ThreadPool: @unchecked Sendable {
     private var first: PoolTask?
     private var last: PoolTask?
     private var sleepingThreads = 0
+    /// The number of `withExtraThread` calls in progress that have added a thread.
+    private var extraThreads: Int = 0
     /// The number of threads that must end, because `withExtraThread` calls have returned.
     private var surplusThreads: Int = 0
     /// True from signalling a thread until it runs. That thread wakes the next if tasks remain.
@@ -58,11 +63,20 @@ package final class ThreadPool: @unchecked Sendable {
 
     /// Adds a thread to the pool until `body` returns, so that a long task does not delay the others.
     ///
-    /// Call it only from a task of this pool. The number of tasks then bounds the number of extra threads.
+    /// Call it only from a task of this pool. If the pool already has 64 extra threads, `body` runs without adding one.
     package func withExtraThread(_ body: () -> Void) {
+        let addsThread: Bool = lock.withLock {
+            guard extraThreads < Self.extraThreadLimit else { return false }
+            extraThreads += 1
+            return true
+        }
+        guard addsThread else { return body() }
         Thread.spawn(name: "\(name)-x") { self.runTasks() }
         body()
-        lock.withLock { surplusThreads += 1 }
+        lock.withLock {
+            extraThreads -= 1
+            surplusThreads += 1
+        }
     }
 
     /// Wakes no thread until `body` returns, so that the tasks it schedules run in one burst.
