@@ -53,16 +53,6 @@ struct DurableHeader {
     var firstKey: Int64 = 1
     var nextKey: Int64 = 1
 
-    /// Returns whether a restart can keep a durable state machine's files instead of rebuilding them from a snapshot.
-    ///
-    /// The files must hold the snapshot's state, or a later state together with all cached replies since the snapshot.
-    func continues(_ snapshot: ExecutionCount, at location: DurableLocation) -> Bool {
-        guard cluster == location.cluster else { return false }
-        return executed == snapshot
-            || repliesAfter <= snapshot.count && snapshot.count < executed.count
-                && location.snapshot < index
-    }
-
     var encoded: [UInt8] {
         var writer: ByteWriter = ByteWriter(capacity: 80)
         executed.write(to: &writer)
@@ -76,7 +66,7 @@ struct DurableHeader {
 
 extension DurableHeader {
     /// Decodes a durable state machine's header. Returns nil if the bytes are missing, damaged or
-    /// in another format. The member then rebuilds the state.
+    /// in another format.
     init?(_ bytes: [UInt8]?) {
         guard var reader = ByteReader(sealed: bytes),
             let header = try? DurableHeader(

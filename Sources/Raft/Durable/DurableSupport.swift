@@ -12,6 +12,21 @@ struct DurableLocation: Sendable {
     /// The name of a marker file, which exists while the state machine's directory holds a complete
     /// state that can be trusted.
     static var marker: String { "machine.complete" }
+    /// The name that the marker file has instead while the library may delete the state machine's files: they are an
+    /// unfinished restore, or it has verified another source.
+    static var replaceableMarker: String { "machine.replaceable" }
+}
+
+extension RaftError {
+    /// The error of a member that stops, because its state machine's files may hold commands that exist nowhere else.
+    /// - Parameter finding: How the files disagree with the rest of the data directory.
+    static func keepingFiles(at path: String, because finding: String) -> RaftError {
+        RaftError(
+            .directoryUnusable,
+            "the state machine's files in \(path) \(finding). Nothing was deleted. Restore the data directory that "
+                + "belongs to those files. To give them up instead, move them away, and the member rebuilds its state"
+        )
+    }
 }
 
 /// What a member does with a ``Durable`` state machine besides applying entries.
@@ -24,13 +39,14 @@ protocol DurableControl: AnyObject {
     /// The size of the cached replies in the state machine's metadata, which the next snapshot would make obsolete.
     var replyBytes: Int { get }
     /// Records that an entry has been applied. Call it after every entry.
-    func finishEntry(_ index: LogIndex)
+    /// - Parameter followsSkip: Whether the entry lies between a skipped command and the decision to skip it.
+    func finishEntry(_ index: LogIndex, followsSkip: Bool)
     /// Commits the state machine's open transaction, if there is one.
     func commit()
     /// Reports the newest durable snapshot. Its session table has the earlier cached replies, so
     /// the state machine's metadata no longer needs them.
     func noteSnapshot(at index: LogIndex)
-    /// Marks the state machine's files as untrusted, so that they are rebuilt when they are next opened.
+    /// Allows the next open to delete the state machine's files. Call it only if other members have the right state.
     func invalidate()
 }
 

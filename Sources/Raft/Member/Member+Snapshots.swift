@@ -32,6 +32,7 @@ extension Member {
             guard case .serving = phase else { return }
             replica?.output.report(.rebuilding(command))
             lastTrusted = command.index.previous
+            isStateWrong = true
             recoverFromDisk()
         }
     }
@@ -44,6 +45,7 @@ extension Member {
         actions.append(.tell(.statesDiffer(divergence)))
         guard divergence.isOutvoted, !divergence.isPersistent else { return }
         lastTrusted = divergence.lastAgreed
+        isStateWrong = true
         recoverFromDisk()
     }
 

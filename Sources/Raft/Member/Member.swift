@@ -126,6 +126,9 @@ package struct Member: Sendable {
     var removalDeadline: MonotonicTime?
     /// If set, the next recovery does not use snapshots after this index, because their state may be wrong.
     var lastTrusted: LogIndex?
+    /// True if the state is about to be rebuilt because it is wrong, and other members have the right one. Only then
+    /// may the driver give up a durable state machine's files without comparing them with the snapshot and the log.
+    var isStateWrong: Bool = false
     var rebuildLimit: RebuildLimit = RebuildLimit()
     var damage: DamageState = DamageState()
     var scrub: Scrub

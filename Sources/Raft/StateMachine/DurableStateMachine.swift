@@ -51,7 +51,7 @@ public protocol DurableStateMachine: AnyObject, SendableMetatype {
     /// - Throws: If the state cannot be read.
     func snapshot() throws -> SnapshotParts
 
-    /// Creates the files of a state from a snapshot. The library then syncs and opens them.
+    /// Creates the files of a state from a snapshot. The library then opens and syncs them.
     /// - Parameters:
     ///   - nextPart: Returns the same parts as the result of ``snapshot()`` did.
     ///   - directory: An empty directory.

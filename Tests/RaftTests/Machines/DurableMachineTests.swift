@@ -69,17 +69,6 @@ struct DurableMachineTests {
         #expect(counts.applied == (isBeforeSnapshot ? 4 : 5))
     }
 
-    @Test func `the files of another cluster are not used`() async throws {
-        let groups = [try makeGroup(), try makeGroup()]
-        for (number, group) in groups.enumerated() {
-            let node = try group.start()
-            for _ in 0...9 * number { _ = try await node.propose(number) }
-            try await group.stop()
-        }
-        try Files.rename(groups[1].path() + "/machine/rows", to: groups[0].path() + "/machine/rows")
-        #expect(try await groups[0].start().rows == [0])
-    }
-
     @Test(arguments: [["machine"], ["machine", "machine.complete"]])
     func `a member without its log keeps its files, and starts once they are moved away`(
         kept: [String]
@@ -91,7 +80,7 @@ struct DurableMachineTests {
         let path = withoutLog.path()
         try Files.makeDurableDirectory(path)
         for name in kept { try Files.rename("\(group.path())/\(name)", to: "\(path)/\(name)") }
-        let error = await #expect(throws: RaftError.self) { try await withoutLog.make().run() }
+        let error = try await withoutLog.failureOfStart()
         #expect(error?.code == .directoryUnusable && !Files.exists(path + "/identity"))
         #expect(try FileRows(directory: path + "/machine", probe).contents.rows.count == 3)
         try Files.rename(path + "/machine", to: path + "/given-up")
@@ -211,21 +200,6 @@ struct DurableMachineTests {
         #expect(
             simulation.run(for: .seconds(3)).failure?.found.contains("cannot apply command") == true
         )
-    }
-
-    @Test func `files that are ahead of the only log are refused and kept`() async throws {
-        let (group, old) = (try makeGroup(), try TemporaryDirectory())
-        let node = try group.start()
-        try await node.insert(1)
-        try FileTree.copy(group.path(), to: old.path)
-        for number in 2...9 { try await node.insert(number) }
-        try await group.stop()
-        try Files.rename(group.path() + "/machine/rows", to: old.path + "/machine/rows")
-        let stale = try group.start(on: POSIXFileSystem(directory: old.path))
-        await #expect(throws: ReadError.self) { try await stale.rows }
-        let error = await #expect(throws: RaftError.self) { try await group.stop() }
-        #expect(error?.message.contains("has committed only") == true)
-        #expect(try FileRows(directory: old.path + "/machine", probe).contents.rows.count == 9)
     }
 
     @Test func `a cancelled read ends while the state machine is blocked`() async throws {

@@ -59,6 +59,20 @@ final class MachineGroup<Machine: StateMachine>: @unchecked Sendable {
         lives[member]?.node.stop()
         try await lives.removeValue(forKey: member)?.task.value
     }
+
+    /// Runs a member until it serves a read or stops by itself, and returns the error that has stopped it, if any.
+    func failureOfStart(_ member: Int = 1, on files: (any FileSystem)? = nil) async throws
+        -> RaftError?
+    {
+        try? await start(member, on: files).read { _ in }
+        return try await failureOfStop(member)
+    }
+
+    /// Stops a member, and returns the error with which it has ended, if any.
+    func failureOfStop(_ member: Int = 1) async throws -> RaftError? {
+        do { try await stop(member) } catch let error as RaftError { return error }
+        return nil
+    }
 }
 
 extension RaftNode {

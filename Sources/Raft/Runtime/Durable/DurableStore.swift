@@ -16,9 +16,10 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
     private var index: LogIndex
     private let isTemporary: Bool
     private var isInTransaction: Bool = false
+    /// True if the state machine's metadata lacks cached replies that the replay needs for the session table.
+    private var lacksReplies: Bool = false
 
-    /// Opens the state machine's files if they hold the snapshot's state or a usable later one, and
-    /// otherwise rebuilds them from the snapshot.
+    /// Opens the state machine's files, or rebuilds them from the snapshot if that loses nothing.
     /// - Parameters:
     ///   - location: nil for a temporary directory.
     ///   - restore: Fills an empty directory from the snapshot.
@@ -31,18 +32,20 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
         do {
             let directory: MachineDirectory = try MachineDirectory(in: location?.dataDirectory)
             self.directory = directory
-            if let location, directory.isComplete, try resume(directory, at: location, environment)
+            if let location, try !directory.isReplaceable,
+                try keepFiles(in: directory, at: location, environment)
             {
                 return
             }
             try directory.empty()
             try restore(directory.path)
-            try directory.sync()
-            let machine: Machine = try Machine(directory: directory.path, environment)
-            self.machine = machine
-            guard let location else { return }
-            try beginJournal(in: machine, at: location)
-            try directory.markComplete()
+            if let location {
+                // Restored files have no header, or that of another member. So the new header is synced before the
+                // marker is written, or a power cut could leave complete files that the member does not recognize.
+                try beginJournal(in: directory, at: location, environment)
+                try directory.markComplete()
+            }
+            machine = try Machine(directory: directory.path, environment)
         } catch {
             fail("open its state", error)
         }
@@ -51,21 +54,44 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
     // The state machine closes its files before their directory is removed.
     deinit { machine = nil }
 
+    /// Opens the existing files, or fails if they are not this cluster's.
+    /// - Returns: False if the snapshot contains all that the files do, and has to replace them.
     @inline(never)
-    private func resume(
-        _ directory: MachineDirectory, at location: DurableLocation,
+    private func keepFiles(
+        in directory: MachineDirectory, at location: DurableLocation,
         _ environment: Machine.Environment
     ) throws -> Bool {
+        guard directory.isComplete else {
+            refuseFiles(
+                "may be incomplete, because \(DurableLocation.marker) is missing. If they are this member's "
+                    + "whole state, create that empty file in \(location.dataDirectory)")
+            return true
+        }
         let found: Machine = try Machine(directory: directory.path, environment)
-        guard let header = DurableHeader(try found.metadata(for: 0)),
-            header.continues(executed, at: location)
-        else { return false }
+        guard let header = DurableHeader(try found.metadata(for: 0)) else {
+            refuseFiles("have no intact record of their position in the log")
+            return true
+        }
+        guard header.cluster == location.cluster else {
+            refuseFiles(
+                "belong to cluster \(header.cluster), but the log to cluster \(location.cluster)")
+            return true
+        }
+        if header.executed != executed {
+            guard header.index > location.snapshot else { return false }
+            (replayEnd, lacksReplies) = (header.index, header.repliesAfter > executed.count)
+        }
         (machine, journal) = (found, ReplyJournal(header))
-        if header.executed != executed { replayEnd = header.index }
         return true
     }
 
-    private func beginJournal(in machine: Machine, at location: DurableLocation) throws {
+    /// Commits the first header, and closes the state machine again.
+    @inline(never)
+    private func beginJournal(
+        in directory: MachineDirectory, at location: DurableLocation,
+        _ environment: Machine.Environment
+    ) throws {
+        let machine: Machine = try Machine(directory: directory.path, environment)
         var header: DurableHeader = DurableHeader(
             executed: executed, cluster: location.cluster, index: index,
             repliesAfter: executed.count)
@@ -95,15 +121,20 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
             .inputOutput,
             "the state machine cannot \(action): \(error). Check the disk, then restart the member"
                 + ((isTemporary ? nil : directory).map {
-                    ". If its files are damaged, delete \($0.path), and the member rebuilds them"
+                    ". If its files are damaged, move \($0.path) away, and the member rebuilds them"
                 } ?? ""))
     }
 
-    private func noteMismatch() {
+    private func refuseFiles(_ finding: String) {
+        failure = failure ?? .keepingFiles(at: directory?.path ?? "", because: finding)
+    }
+
+    /// Gives up the files, and fails with an error that makes the member rebuild its state.
+    private func replaceFiles(_ finding: String) {
+        attempt(to: "replace its files") { _ in try directory?.markReplaceable() }
         failure =
             failure
-            ?? RaftError(
-                .logDamaged, "the state machine's files do not match the log, so they are rebuilt")
+            ?? RaftError(.logDamaged, "the state machine's files \(finding), so they are rebuilt")
     }
 
     // MARK: Commands
@@ -139,17 +170,22 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
             replyBytes += reply?.count ?? 0
             return reply
         }
-        noteMismatch()
+        lacksReplies = true
         return nil
     }
 
-    func finishEntry(_ index: LogIndex) {
+    func finishEntry(_ index: LogIndex, followsSkip: Bool) {
         self.index = index
         guard index == replayEnd else { return }
         replayEnd = nil
-        // After the replay, the commands counted from the log must match those that the state machine's files record.
-        // They differ if, for example, the group has decided to skip a command that the files already reflect.
-        if executed != journal?.header.executed { noteMismatch() }
+        if executed == journal?.header.executed {
+            // The replay has shown that the snapshot and the log contain every command that the files reflect.
+            if lacksReplies { replaceFiles("lack cached replies") }
+        } else if followsSkip {
+            replaceFiles("reflect a command that the group has skipped")
+        } else {
+            refuseFiles("reflect other commands than the log has up to entry \(index)")
+        }
     }
 
     func commit() {
@@ -173,5 +209,5 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
 
     func noteSnapshot(at index: LogIndex) { journal?.noteSnapshot(at: index) }
 
-    func invalidate() { try? directory?.markIncomplete() }
+    func invalidate() { try? directory?.markReplaceable() }
 }

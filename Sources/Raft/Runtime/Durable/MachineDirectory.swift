@@ -21,28 +21,49 @@ final class MachineDirectory {
 
     deinit { if dataDirectory == nil { FileTree.discard(path) } }
 
-    private var marker: String? { dataDirectory.map { "\($0)/\(DurableLocation.marker)" } }
+    /// Whether the library has finished creating the files, and has not given them up since.
+    var isComplete: Bool { hasMarker(DurableLocation.marker) }
 
-    var isComplete: Bool { marker.map(Files.exists) == true && Files.isDirectory(path) }
+    /// Whether there are no files, or only files that the library has marked for deletion.
+    var isReplaceable: Bool {
+        get throws(SystemError) {
+            // Release 0.4.0 ignores the second marker, so both can exist after a rollback.
+            if !isComplete, hasMarker(DurableLocation.replaceableMarker) { return true }
+            guard Files.exists(path) else { return true }
+            return try Files.list(path).allSatisfy { $0 == "lost+found" }
+        }
+    }
 
+    /// Syncs the files, and then marks them as complete. The state machine must be closed.
     func markComplete() throws(SystemError) {
-        guard let marker else { return }
-        try Files.syncDirectory(path)
-        try Files.open(marker, [.write, .create]).close()
+        try FileTree.sync(path)
+        try replaceMarker(DurableLocation.replaceableMarker, by: DurableLocation.marker)
     }
 
-    func markIncomplete() throws(SystemError) {
-        guard let marker, let dataDirectory else { return }
-        if Files.exists(marker) { try Files.unlink(marker) }
-        try Files.syncDirectory(dataDirectory)
+    /// Allows the deletion of the files. The caller must know another source of all that they contain.
+    func markReplaceable() throws(SystemError) {
+        try replaceMarker(DurableLocation.marker, by: DurableLocation.replaceableMarker)
     }
 
+    /// Deletes the files, under the same condition as ``markReplaceable()``.
     func empty() throws(SystemError) {
         guard dataDirectory != nil else { return }
-        try markIncomplete()
+        try markReplaceable()
         try Files.makeDurableDirectory(path)
         try FileTree.empty(path)
     }
 
-    func sync() throws(SystemError) { if dataDirectory != nil { try FileTree.sync(path) } }
+    private func hasMarker(_ name: String) -> Bool {
+        dataDirectory.map { Files.exists("\($0)/\(name)") } ?? false
+    }
+
+    private func replaceMarker(_ old: String, by new: String) throws(SystemError) {
+        guard let dataDirectory else { return }
+        if hasMarker(old) {
+            try Files.rename("\(dataDirectory)/\(old)", to: "\(dataDirectory)/\(new)")
+        } else {
+            try Files.open("\(dataDirectory)/\(new)", [.write, .create]).close()
+        }
+        try Files.syncDirectory(dataDirectory)
+    }
 }

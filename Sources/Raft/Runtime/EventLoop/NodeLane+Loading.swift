@@ -12,7 +12,8 @@ extension NodeLane where Machine: ~Copyable {
         if let blocking {
             lifecycle.discard(at: blocking.summary.index)
             blocking.abandon(because: .unavailable)
-            blocking.thread.perform { blocking.thread.discard() }
+            let isWrong: Bool = exchange(&member.isStateWrong, with: false)
+            blocking.thread.perform { blocking.thread.discard(isWrong: isWrong) }
             return
         }
         if lifecycle.isLoaded { lifecycle.discard(at: applier.index) }

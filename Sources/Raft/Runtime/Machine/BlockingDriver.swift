@@ -93,9 +93,7 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
         guard node.member.isParticipating else { return }
         limitBacklog(of: node)
         guard !isBusy else { return }
-        if node.member.isReady, summary.visibleIndex > summary.index {
-            return rejectState(of: node)
-        }
+        if summary.visibleIndex > summary.index, rejectsState(of: node) { return }
         if let recorder = node.containment.recorder, recorder.isMapped, node.member.isReady {
             recorder.unmap()
         }
@@ -105,7 +103,11 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
             historyStart = summary.visibleIndex
             node.history.restart(after: summary.visibleIndex, because: reason)
         }
-        if entries.isEmpty, node.member.hasBacklog() {
+        // Durable files reflect only commits of a term that is on disk. So after a restart, the member follows no
+        // leader that is older than its files.
+        if entries.isEmpty, node.member.hasBacklog(),
+            Machine._durable == nil || node.member.replica?.core.durability.isTermDurable == true
+        {
             entries = node.takeCommitted().map {
                 ($0, node.member.replica?.precautions(for: $0.index))
             }
@@ -119,23 +121,20 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
         }
     }
 
-    /// Handles a durable state machine whose files are ahead of the log although the member has caught up.
+    /// Stops the member if it has caught up, and a durable state machine's files are still ahead of the committed log.
     ///
     /// This means that either the log or the state machine's files were restored from a copy.
-    private func rejectState(of node: Node) {
-        let finding: String =
-            "the state machine's files reflect entry \(summary.visibleIndex), but the cluster has committed only \(summary.index)"
-        // A follower's commit index may be too low only because it has heard from an outdated leader. So a follower
-        // rebuilds its state, and only a leader stops.
-        guard node.member.replica?.core.role == .leader else {
-            return node.member.couldNotApply(RaftError(.logDamaged, finding))
-        }
+    private func rejectsState(of node: Node) -> Bool {
+        guard let commit = node.member.replica?.core.commitIndex, commit < summary.visibleIndex,
+            node.member.replica?.catchesUp() == true
+        else { return false }
         node.member.fail(
-            RaftError(
-                .directoryUnusable,
-                finding
-                    + ". Restore the matching log. To give up the later commands instead, move \(node.member.location)/\(DurableLocation.name) away"
+            .keepingFiles(
+                at: "\(node.member.location)/\(DurableLocation.name)",
+                because:
+                    "reflect entry \(summary.visibleIndex), but the cluster has committed only \(commit)"
             ))
+        return true
     }
 
     private func limitBacklog(of node: Node) {

@@ -145,9 +145,10 @@ final class MachineThread<Machine: StateMachine & ~Copyable>: @unchecked Sendabl
         applier.holder.hasTime = { [unowned self] in !isStopping.load(ordering: .relaxed) }
     }
 
-    /// Destroys a state machine whose state is outdated or wrong, and marks any durable files of it for a rebuild.
-    func discard() {
-        if !slot.isEmpty { applier.durable?.invalidate() }
+    /// Destroys the state machine before a recovery.
+    /// - Parameter isWrong: Whether other members have the right state, so that durable files may be deleted.
+    func discard(isWrong: Bool) {
+        if isWrong, !slot.isEmpty { applier.durable?.invalidate() }
         slot.clear()
     }
 
@@ -233,7 +234,7 @@ final class MachineThread<Machine: StateMachine & ~Copyable>: @unchecked Sendabl
         }
         guard let applied else { return nil }
         if applier.durable == nil { batch.recorder?.reached(entry.index) }
-        applier.durable?.finishEntry(entry.index)
+        applier.durable?.finishEntry(entry.index, followsSkip: !applier.skipped.isEmpty)
         var digest: StateDigest?
         if let mayTakeLong = checksums?.isDue(at: entry.time) {
             try commit(batch)

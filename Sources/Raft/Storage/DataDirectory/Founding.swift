@@ -128,8 +128,8 @@ package struct Founding: Hashable, Sendable {
                 + (hasBackup ? ". If DisasterRecovery was interrupted, run it again" : ""))
     }
 
-    /// Throws if a durable state machine's files are left without a log. They may be the only copy, and a new member
-    /// would delete them.
+    /// Throws if a durable state machine's files are left without a log. They may be the only copy, so no new
+    /// cluster may be bootstrapped beside them.
     private static func requireNoDatabase(_ fileSystem: any FileSystem) throws(RaftError) {
         let names: [String]
         do throws(FileError) {

@@ -40,7 +40,7 @@ package struct RecoveryArchive {
         let companions =
             [
                 Founding.path, KnownMembers.path, CrashFile.path, SavedCommands.directory,
-                DurableLocation.marker, DurableLocation.name,
+                DurableLocation.marker, DurableLocation.replaceableMarker, DurableLocation.name,
             ]
             + names.filter(StartRecord.owns)
         let data = [SnapshotStore.directory, ValueDirectory.name, Storage.logDirectory].filter(
