@@ -38,7 +38,8 @@ extension ExecutionCount: WireCodable {
 
 /// The record under metadata key 0 of a ``DurableStateMachine``, which says how much of the log its files reflect.
 ///
-/// It is encoded as its properties in order, followed by their CRC32C.
+/// It is encoded as its properties in order, followed by their CRC32C. Format 2 adds the byte 2 and ``term``, which
+/// release 0.4.0 ignores.
 struct DurableHeader {
     var executed: ExecutionCount
     let cluster: ClusterID
@@ -52,14 +53,20 @@ struct DurableHeader {
     var oldestKey: Int64 = 1
     var firstKey: Int64 = 1
     var nextKey: Int64 = 1
+    /// The term of the entry at ``index``; zero if it is unknown.
+    var term: Term = .zero
+
+    private static var format: UInt8 { 2 }
 
     var encoded: [UInt8] {
-        var writer: ByteWriter = ByteWriter(capacity: 80)
+        var writer: ByteWriter = ByteWriter(capacity: 96)
         executed.write(to: &writer)
         for number in [cluster.high, cluster.low, index.rawValue, repliesAfter] {
             writer.write(number)
         }
         for key in [oldestKey, firstKey, nextKey] { writer.write(key) }
+        writer.write(Self.format)
+        writer.write(term.rawValue)
         return writer.sealed
     }
 }
@@ -76,6 +83,10 @@ extension DurableHeader {
                 oldestKey: reader.read(), firstKey: reader.read(), nextKey: reader.read())
         else { return nil }
         self = header
+        guard (try? reader.read(UInt8.self)) == Self.format,
+            let number = try? reader.read(UInt64.self)
+        else { return }
+        term = Term(number)
     }
 }
 

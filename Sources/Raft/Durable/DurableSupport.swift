@@ -36,11 +36,13 @@ protocol DurableControl: AnyObject {
     /// While the member replays log entries whose effects the durable state machine has already stored in its own
     /// files, the index of the last such entry. Otherwise nil.
     var replayEnd: LogIndex? { get }
+    /// The last entry that the state machine has committed to its files, with term zero if they do not record it.
+    var lastStored: LogEnd? { get }
     /// The size of the cached replies in the state machine's metadata, which the next snapshot would make obsolete.
     var replyBytes: Int { get }
     /// Records that an entry has been applied. Call it after every entry.
     /// - Parameter followsSkip: Whether the entry lies between a skipped command and the decision to skip it.
-    func finishEntry(_ index: LogIndex, followsSkip: Bool)
+    func finishEntry(_ entry: LogEnd, followsSkip: Bool)
     /// Commits the state machine's open transaction, if there is one.
     func commit()
     /// Reports the newest durable snapshot. Its session table has the earlier cached replies, so

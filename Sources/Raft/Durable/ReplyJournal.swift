@@ -34,9 +34,9 @@ struct ReplyJournal {
         reply.write(to: &uncommitted)
     }
 
-    /// Returns the metadata changes for the state machine's transaction that ends after the entry at `index`: the new
+    /// Returns the metadata changes for the state machine's transaction that ends after the entry `last`: the new
     /// header, the buffered replies, and deletions (nil values) of some obsolete replies.
-    mutating func commit(_ executed: ExecutionCount, through index: LogIndex) -> [(
+    mutating func commit(_ executed: ExecutionCount, through last: LogEnd) -> [(
         key: Int64, value: [UInt8]?
     )] {
         let end: Int64 = min(header.firstKey, header.oldestKey + Self.deletionsPerCommit)
@@ -45,7 +45,8 @@ struct ReplyJournal {
             changes.append((header.nextKey, exchange(&uncommitted, with: ByteWriter()).sealed))
             header.nextKey += 1
         }
-        (header.oldestKey, header.executed, header.index) = (end, executed, index)
+        (header.oldestKey, header.executed) = (end, executed)
+        (header.index, header.term) = (last.index, last.term)
         return [(0, header.encoded)] + changes
     }
 

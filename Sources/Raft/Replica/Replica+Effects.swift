@@ -44,6 +44,17 @@ extension Replica {
         effects.list = taken
     }
 
+    /// Raises the commit index to an entry that this member has applied before a restart, if the log has that entry.
+    ///
+    /// The commit index in the log is written lazily, so a durable state machine's files can be ahead of it.
+    mutating func noteCommitted(_ entry: LogEnd, at now: Moment) {
+        guard core.role != .leader, core.log.term(at: entry.index) == .term(entry.term) else {
+            return
+        }
+        core.commit(through: entry.index, into: &effects)
+        for effect in effects.drain() { perform(effect, with: .none, at: now) }
+    }
+
     private mutating func perform(
         _ effect: Effect, with attachment: Attachment, at now: Moment
     ) {

@@ -52,10 +52,21 @@ extension RaftNode where Machine: ~Copyable {
     public func snapshot(
         _ consistency: ReadConsistency = .linearizable, timeout: Duration? = nil
     ) async throws(BackupError) -> LogIndex {
-        do throws(ReadError) { try await read(consistency, timeout: timeout) { _ in } } catch {
+        let replayEnd: LogIndex?
+        do throws(ReadError) {
+            replayEnd = try await read(consistency, timeout: timeout) {
+                Machine._durable?.control($0).replayEnd
+            }
+        } catch {
             throw .unavailable(error)
         }
         var status = await status()
+        // A durable state machine can take a snapshot only once the replay has reached its files. If the log lacks
+        // those entries, that needs a leader.
+        while let replayEnd, status.appliedIndex < replayEnd {
+            guard status.commitIndex >= replayEnd else { throw .unavailable(.unavailable) }
+            status = try await nextStatus()
+        }
         let wanted = status.appliedIndex
         guard wanted > .zero else { throw .unavailable(.unavailable) }
         var attempts = 0

@@ -13,7 +13,8 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
     /// Stores the log position and the cached replies in the state machine's metadata. It is nil in
     /// a temporary directory, which is never opened again.
     private var journal: ReplyJournal?
-    private var index: LogIndex
+    /// The last entry that has been applied or replayed. Its term is zero until there is one after the snapshot.
+    private var last: LogEnd
     private let isTemporary: Bool
     private var isInTransaction: Bool = false
     /// True if the state machine's metadata lacks cached replies that the replay needs for the session table.
@@ -28,7 +29,7 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
         snapshot: ExecutionCount = ExecutionCount(), restore: (String) throws -> Void = { _ in }
     ) {
         isTemporary = location == nil
-        (executed, index) = (snapshot, location?.snapshot ?? .zero)
+        (executed, last) = (snapshot, LogEnd(term: .zero, index: location?.snapshot ?? .zero))
         do {
             let directory: MachineDirectory = try MachineDirectory(in: location?.dataDirectory)
             self.directory = directory
@@ -93,7 +94,7 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
     ) throws {
         let machine: Machine = try Machine(directory: directory.path, environment)
         var header: DurableHeader = DurableHeader(
-            executed: executed, cluster: location.cluster, index: index,
+            executed: executed, cluster: location.cluster, index: last.index,
             repliesAfter: executed.count)
         // Files that were restored from a snapshot may contain the metadata of the member that took the snapshot. Mark
         // the replies which that member cached there for deletion.
@@ -139,6 +140,8 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
 
     // MARK: Commands
 
+    var lastStored: LogEnd? { journal.map { LogEnd(term: $0.header.term, index: $0.header.index) } }
+
     /// Applies a command in the open transaction, and begins a transaction if there is none.
     /// - Returns: nil if the state machine has failed.
     func apply(_ command: Machine.Command, _ context: ApplyContext) -> Machine.Output? {
@@ -174,9 +177,9 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
         return nil
     }
 
-    func finishEntry(_ index: LogIndex, followsSkip: Bool) {
-        self.index = index
-        guard index == replayEnd else { return }
+    func finishEntry(_ entry: LogEnd, followsSkip: Bool) {
+        last = entry
+        guard entry.index == replayEnd else { return }
         replayEnd = nil
         if executed == journal?.header.executed {
             // The replay has shown that the snapshot and the log contain every command that the files reflect.
@@ -184,14 +187,14 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
         } else if followsSkip {
             replaceFiles("reflect a command that the group has skipped")
         } else {
-            refuseFiles("reflect other commands than the log has up to entry \(index)")
+            refuseFiles("reflect other commands than the log has up to entry \(entry.index)")
         }
     }
 
     func commit() {
         guard exchange(&isInTransaction, with: false) else { return }
         attempt(to: "commit") {
-            try $0.commit(metadata: journal?.commit(executed, through: index) ?? [])
+            try $0.commit(metadata: journal?.commit(executed, through: last) ?? [])
         }
     }
 
@@ -202,7 +205,7 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
     // MARK: Snapshots
 
     func beginSnapshot() -> SnapshotParts? {
-        journal?.beginSnapshot(at: index)
+        journal?.beginSnapshot(at: last.index)
         replyBytes = 0
         return attempt(to: "take a snapshot") { try $0.snapshot() }
     }

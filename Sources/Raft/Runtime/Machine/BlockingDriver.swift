@@ -30,9 +30,12 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
     func begin(at origin: Origin, isRestored: Bool, for node: Node) {
         guard let cluster = node.member.replica?.cluster, let checksums = node.member.replica?.marks
         else { return }
-        run(for: node) { [thread] in
+        run(for: node) { [thread] () -> LogEnd? in
             thread.begin(at: origin, isRestored: isRestored, in: cluster, checksums: checksums)
-        } then: { [self] _ in
+            return thread.lastStored
+        } then: { [self] stored in
+            let now: Moment = node.moment
+            if let stored { node.member.replica?.noteCommitted(stored, at: now) }
             node.lifecycle.finishLoading(
                 at: summary.visibleIndex, hasValueFiles: false, isOnDisk: false)
             node.containment.recorder?.reached(summary.visibleIndex)

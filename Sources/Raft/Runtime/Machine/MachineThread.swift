@@ -154,6 +154,9 @@ final class MachineThread<Machine: StateMachine & ~Copyable>: @unchecked Sendabl
 
     func rest(on state: StoredState) { applier.rest(on: state) }
 
+    /// The last entry that a durable state machine's files reflect.
+    var lastStored: LogEnd? { applier.durable?.lastStored }
+
     var summary: MachineSummary {
         MachineSummary(
             index: applier.index, visibleIndex: context.appliedIndex, stateHash: stateHash,
@@ -234,7 +237,8 @@ final class MachineThread<Machine: StateMachine & ~Copyable>: @unchecked Sendabl
         }
         guard let applied else { return nil }
         if applier.durable == nil { batch.recorder?.reached(entry.index) }
-        applier.durable?.finishEntry(entry.index, followsSkip: !applier.skipped.isEmpty)
+        applier.durable?.finishEntry(
+            LogEnd(term: entry.term, index: entry.index), followsSkip: !applier.skipped.isEmpty)
         var digest: StateDigest?
         if let mayTakeLong = checksums?.isDue(at: entry.time) {
             try commit(batch)

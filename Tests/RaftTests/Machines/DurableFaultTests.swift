@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Raft
+import SwiftRaftPlatform
+import Testing
+
+/// What a member does when its durable state machine fails, or when it has to be rescued.
+@Suite(.timeLimit(.minutes(2)))
+struct DurableFaultTests {
+    let probe = Locked(FileRows.Probe())
+    var counts: FileRows.Probe { probe.withLock { $0 } }
+
+    func makeGroup(members: Int = 1) throws -> MachineGroup<Durable<FileRows>> {
+        try MachineGroup(members: members, probe)
+    }
+
+    /// The number of the member that leads.
+    func leader(of nodes: [RaftNode<Durable<FileRows>>]) async throws -> Int {
+        var leader: MemberID?
+        try await waitUntil {
+            leader = await nodes[0].status().leader
+            return leader != nil
+        }
+        return Int(try #require(leader).rawValue)
+    }
+
+    @Test func `a member that restarts alone makes a stale backup of all its rows`() async throws {
+        let (group, backups) = (try makeGroup(members: 3), try TemporaryDirectory())
+        let nodes = try await group.startAll()
+        let last = try await leader(of: nodes)
+        let index = try await nodes[last - 1].propose(7).index
+        // The leader stops last, so that no later entry records the commit index.
+        for member in 1...3 where member != last { try await group.stop(member) }
+        try await group.stop(last)
+        let alone = try group.start(last)
+        try await waitUntil { (try? await alone.query(.stale) { $0.contents.rows }) == [7] }
+        try #require(await alone.status().commitIndex >= index)
+        let backup = try await alone.backup(to: backups.path + "/rescue", consistency: .stale)
+        #expect(backup.index >= index)
+        try await group.stop(last)
+    }
+}
