@@ -33,6 +33,8 @@ extension RaftError {
 protocol DurableControl: AnyObject {
     /// The first failure, if any. Once it is set, the state machine is not called again.
     var failure: RaftError? { get }
+    /// Why the latest snapshot was abandoned, if the state machine threw an error. The member keeps serving.
+    var snapshotFailure: RaftError? { get }
     /// While the member replays log entries whose effects the durable state machine has already stored in its own
     /// files, the index of the last such entry. Otherwise nil.
     var replayEnd: LogIndex? { get }

@@ -13,6 +13,8 @@ extension NodeEvent {
 
     /// How the text of ``diskTrouble(_:)`` starts if the cause is the state machine.
     package static let stateNotEncoded: String = "the state cannot be encoded"
+    /// The prefix of a ``diskTrouble(_:)`` text that has the error of a durable state machine's snapshot.
+    static let machineSnapshotFailed: String = "the state machine's snapshot has failed: "
 
     /// The prefix of a ``diskTrouble(_:)`` text that names a ``LogHold`` whose retained entries or state were deleted.
     package static let heldEntriesDeleted: String = "deleted entries that were held for "
@@ -66,6 +68,10 @@ extension NodeEvent {
             LogRecord(
                 "cannot take a snapshot; the log grows until the state or its encoding is fixed",
                 ["error": problem])
+        case .diskTrouble(let text) where text.hasPrefix(Self.machineSnapshotFailed):
+            LogRecord(
+                "the state machine cannot take a snapshot; will try again when the log has grown",
+                ["error": String(text.dropFirst(Self.machineSnapshotFailed.count))])
         case .diskTrouble(let text) where text.hasPrefix(Self.valuesRepaired):
             LogRecord(
                 "repaired damaged values; check this member's disk",

@@ -23,7 +23,7 @@ extension Applier where Machine: ~Copyable {
             try settleValues()
             guard let part = capture(need, until: { $0 >= 1 << 20 }), part.progress != .overrun
             else {
-                throw stateFailure
+                throw stateFailure ?? durable?.snapshotFailure
                     ?? RaftError(.inputOutput, "the state machine could not write a snapshot")
             }
             need = part.progress == .done ? .nothing : .part

@@ -48,7 +48,8 @@ public protocol DurableStateMachine: AnyObject, SendableMetatype {
     ///
     /// The node calls the result between later transactions, whose changes must not appear in it. It releases the
     /// result before it starts another snapshot, and before it releases the state machine.
-    /// - Throws: If the state cannot be read.
+    /// - Throws: If the state cannot be read now. The member then keeps serving, warns, and tries again later. It does
+    ///   the same if the result throws.
     func snapshot() throws -> SnapshotParts
 
     /// Creates the files of a state from a snapshot. The library then opens and syncs them.

@@ -39,4 +39,25 @@ struct DurableFaultTests {
         #expect(backup.index >= index)
         try await group.stop(last)
     }
+
+    @Test(arguments: [0, 2])
+    func `after a failed snapshot, a member warns, serves and takes a later one`(step: Int)
+        async throws
+    {
+        let group = try makeGroup()
+        let node = try group.start()
+        for number in 1...3 { try await node.insert(number) }
+        probe.withLock { $0.failingSnapshotStep = step }
+        await #expect(throws: BackupError.snapshotFailed) { try await node.snapshot() }
+        let warnings = group.events.withLock { $0 }.filter { $0.logLevel == .warning }
+        #expect(warnings.contains { $0.description.contains("database is locked") })
+        #expect(try await node.insert(4) == 4)
+        probe.withLock { $0.failingSnapshotStep = nil }
+        try await node.snapshot()
+        try await group.stop()
+        try FileTree.empty(group.path() + "/machine")
+        #expect(try await group.start().rows == [1, 2, 3, 4])
+        #expect(counts.restored == 1)
+        try await group.stop()
+    }
 }

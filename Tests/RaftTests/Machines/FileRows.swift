@@ -13,6 +13,8 @@ final class FileRows: DurableStateMachine {
     struct Probe {
         var (applied, restored, open, mostOpen) = (0, 0, 0, 0)
         var failsCommit = false
+        /// Where a snapshot fails: 0 for its start, or else the number of a part.
+        var failingSnapshotStep: Int?
         var mistake: Mistake?
         var firstDirectory: String?
     }
@@ -66,9 +68,16 @@ final class FileRows: DurableStateMachine {
 
     func metadata(for key: Int64) -> [UInt8]? { contents.metadata[Int(key)] }
 
-    func snapshot() -> SnapshotParts {
+    private func checkSnapshot(step: Int) throws {
+        guard probe.withLock({ $0.failingSnapshotStep }) == step else { return }
+        throw RaftError(.inputOutput, "database is locked")
+    }
+
+    func snapshot() throws -> SnapshotParts {
+        try checkSnapshot(step: 0)
         var next = 0
         return { [self, count = contents.rows.count] in
+            try checkSnapshot(step: next + 1)
             defer { next += 1 }
             return next < (mistake == .liveSnapshot ? contents.rows.count : count)
                 ? Array("\(contents.rows[next])".utf8) : nil

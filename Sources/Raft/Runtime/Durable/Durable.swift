@@ -151,7 +151,7 @@ public final class Durable<Machine: DurableStateMachine>: StateMachine {
         guard let nextPart = snapshot?.nextPart else { return .overrun }
         guard steps > 0 else { return .more }
         snapshot?.header.take()?.write(to: &writer)
-        guard let part = store.attempt(to: "read its snapshot", { _ in try nextPart() }) else {
+        guard let part = store.attemptForSnapshot({ _ in try nextPart() }) else {
             return .overrun
         }
         (part != nil).write(to: &writer)
@@ -180,6 +180,10 @@ public final class Durable<Machine: DurableStateMachine>: StateMachine {
         }
         _ = beginCapture()
         while writeCapture(1, to: &writer) == .more {}
+        // The caller cannot tell that this snapshot is incomplete, so the state machine has to fail.
+        if let failure = store.snapshotFailure {
+            store.attempt(to: "take a snapshot") { _ in throw failure }
+        }
         snapshot = paused
         return writer
     }

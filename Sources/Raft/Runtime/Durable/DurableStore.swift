@@ -5,6 +5,7 @@
 /// During a replay, it does not pass on the commands that the state machine has already committed.
 final class DurableStore<Machine: DurableStateMachine>: DurableControl {
     private(set) var failure: RaftError?
+    private(set) var snapshotFailure: RaftError?
     private(set) var replayEnd: LogIndex?
     private(set) var replyBytes: Int = 0
     private(set) var executed: ExecutionCount
@@ -206,8 +207,17 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
 
     func beginSnapshot() -> SnapshotParts? {
         journal?.beginSnapshot(at: last.index)
-        replyBytes = 0
-        return attempt(to: "take a snapshot") { try $0.snapshot() }
+        (replyBytes, snapshotFailure) = (0, nil)
+        return attemptForSnapshot { try $0.snapshot() }
+    }
+
+    /// Calls the state machine for a snapshot. An error changes no state, so it ends only that snapshot.
+    func attemptForSnapshot<Value>(_ body: (Machine) throws -> Value) -> Value? {
+        guard failure == nil, let machine else { return nil }
+        do { return try body(machine) } catch {
+            snapshotFailure = RaftError(.inputOutput, NodeEvent.machineSnapshotFailed + "\(error)")
+            return nil
+        }
     }
 
     func noteSnapshot(at index: LogIndex) { journal?.noteSnapshot(at: index) }

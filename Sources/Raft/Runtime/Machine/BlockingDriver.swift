@@ -171,7 +171,11 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
             // A disk error may have aborted the snapshot while the job ran.
             if let part, part.isFirst || node.member.replica?.snapshots.local.isInProgress == true {
                 node.member.replica?.addToSnapshot(part)
-                if part.progress == .overrun { node.observe(.snapshotGivenUp) }
+                if part.progress == .overrun {
+                    node.observe(
+                        summary.snapshotFailure.map { .diskTrouble($0.message) } ?? .snapshotGivenUp
+                    )
+                }
             }
             if !entries.isEmpty { node.member.replica?.holdReads() } else { hasRead = false }
         }

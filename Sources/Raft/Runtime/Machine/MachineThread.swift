@@ -16,6 +16,7 @@ struct MachineSummary: Sendable {
     var replyBytes: Int = 0
     var canBeginSnapshot: Bool = false
     var isTakingSnapshot: Bool = false
+    var snapshotFailure: RaftError?
     var failure: RaftError?
 }
 
@@ -164,7 +165,9 @@ final class MachineThread<Machine: StateMachine & ~Copyable>: @unchecked Sendabl
             hasSessions: applier.holder.table.count + applier.holder.table.tokens.count > 0,
             replyBytes: applier.durable?.replyBytes ?? 0,
             canBeginSnapshot: applier.machine.canBeginCapture,
-            isTakingSnapshot: applier.capturing != nil, failure: failure ?? applier.stateFailure)
+            isTakingSnapshot: applier.capturing != nil,
+            snapshotFailure: applier.durable?.snapshotFailure,
+            failure: failure ?? applier.stateFailure)
     }
 
     private var context: ReadContext {
