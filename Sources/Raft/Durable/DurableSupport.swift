@@ -7,6 +7,12 @@ struct DurableLocation: Sendable {
     let cluster: ClusterID
     /// The index of the snapshot that the member starts from. It applies the log entries after that index.
     let snapshot: LogIndex
+    /// Returns true once the member is stopping, so that a restore has to end.
+    let isStopping: @Sendable () -> Bool
+
+    func checkStop() throws(RaftError) {
+        if isStopping() { throw RaftError(.inputOutput, "the member is stopping") }
+    }
 
     static var name: String { "machine" }
     /// The name of a marker file, which exists while the state machine's directory holds a complete

@@ -246,7 +246,7 @@ extension Applier where Machine: ~Copyable {
     static func restore(
         _ saved: SavedState, _ environment: Machine.Environment, sessions: SessionLimits,
         abilities: Abilities, steps: Int, values directory: ValueDirectory?,
-        durableDirectory: String? = nil
+        location: DurableLocation? = nil
     ) throws(RaftError) -> Applier {
         let origin = saved.origin
         guard abilities.include(origin.versions) else {
@@ -264,10 +264,7 @@ extension Applier where Machine: ~Copyable {
             applier = try load(
                 (values == nil ? nil : saved.local?.body) ?? saved.body, environment,
                 sessions: sessions, abilities: abilities, steps: steps, values: values,
-                location: durableDirectory.map {
-                    DurableLocation(
-                        dataDirectory: $0, cluster: saved.cluster, snapshot: origin.last.index)
-                })
+                location: location)
         } catch {
             throw saved.failure ?? values?.files.failure
                 ?? RaftError(

@@ -54,7 +54,7 @@ public protocol DurableStateMachine: AnyObject, SendableMetatype {
 
     /// Creates the files of a state from a snapshot. The library then opens and syncs them.
     /// - Parameters:
-    ///   - nextPart: Returns the same parts as the result of ``snapshot()`` did.
+    ///   - nextPart: Returns the same parts as the result of ``snapshot()`` did. It throws if the member is stopping.
     ///   - directory: An empty directory.
     ///   - environment: The external values that the state machine needs.
     /// - Throws: If the files cannot be written.

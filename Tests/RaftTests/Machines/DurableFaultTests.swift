@@ -60,4 +60,31 @@ struct DurableFaultTests {
         #expect(counts.restored == 1)
         try await group.stop()
     }
+
+    @Test func `a stop ends a restore at the next part, and the next start repeats it`()
+        async throws
+    {
+        let group = try makeGroup()
+        var node = try group.start()
+        for number in 1...5 { try await node.insert(number) }
+        try await node.snapshot()
+        try await group.stop()
+        try FileTree.empty(group.path() + "/machine")
+        let (parts, release) = (Locked(0), Gate())
+        probe.withLock {
+            $0.onRestoredPart = {
+                parts.withLock { $0 += 1 }
+                release.wait()
+            }
+        }
+        node = try group.start()
+        try await waitUntil { parts.withLock { $0 > 0 } }
+        node.stop()
+        // The event loop runs this after the stop.
+        node.eventLoop.perform { release.open() }
+        try await group.stop()
+        #expect(parts.withLock { $0 } == 1)
+        #expect(try await group.start().rows == [1, 2, 3, 4, 5])
+        try await group.stop()
+    }
 }

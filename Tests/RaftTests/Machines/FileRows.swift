@@ -15,6 +15,8 @@ final class FileRows: DurableStateMachine {
         var failsCommit = false
         /// Where a snapshot fails: 0 for its start, or else the number of a part.
         var failingSnapshotStep: Int?
+        /// Called after a restore has read a part.
+        var onRestoredPart: (@Sendable () -> Void)?
         var mistake: Mistake?
         var firstDirectory: String?
     }
@@ -91,6 +93,7 @@ final class FileRows: DurableStateMachine {
         var contents = Contents()
         while let part = try nextPart() {
             contents.rows.append(Int(String(decoding: part, as: UTF8.self)) ?? 0)
+            probe.withLock { $0.onRestoredPart }?()
         }
         try store(contents, in: directory)
     }

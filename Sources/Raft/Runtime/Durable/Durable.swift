@@ -55,8 +55,13 @@ public final class Durable<Machine: DurableStateMachine>: StateMachine {
             at: location, environment, snapshot: executed
         ) { directory in
             try Machine.restore(
-                { try reader.remaining > 0 && Bool(from: &reader) ? reader.readCounted() : nil },
-                into: directory, environment)
+                {
+                    try location?.checkStop()
+                    return try reader.remaining > 0 && Bool(from: &reader)
+                        ? reader.readCounted() : nil
+                }, into: directory, environment)
+            // The state machine may have ignored the error, and left incomplete files.
+            try location?.checkStop()
         }
         _ = try reader.skip(reader.remaining)
         self.init(store: store)

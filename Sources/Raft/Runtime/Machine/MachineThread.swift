@@ -112,13 +112,27 @@ final class MachineThread<Machine: StateMachine & ~Copyable>: @unchecked Sendabl
 
     private var abilities: Abilities { Abilities(machine: Machine.machineVersions) }
 
+    private func location(in cluster: ClusterID, snapshot: LogIndex) -> DurableLocation? {
+        guard let dataDirectory else { return nil }
+        return DurableLocation(dataDirectory: dataDirectory, cluster: cluster, snapshot: snapshot) {
+            self.isStopping.load(ordering: .relaxed)
+        }
+    }
+
     private func restore(_ saved: SavedState) throws(RaftError) -> Loaded {
         slot.clear()
         guard !isStopping.load(ordering: .relaxed) else { return Loaded() }
-        slot.fill(
-            try Applier.restore(
-                saved, slot.environment, sessions: SessionLimits(), abilities: abilities,
-                steps: 256, values: nil, durableDirectory: dataDirectory))
+        do throws(RaftError) {
+            slot.fill(
+                try Applier.restore(
+                    saved, slot.environment, sessions: SessionLimits(), abilities: abilities,
+                    steps: 256, values: nil,
+                    location: location(in: saved.cluster, snapshot: saved.origin.last.index)))
+        } catch {
+            // A stop interrupts the restore of a durable state machine, which is not a failure.
+            guard isStopping.load(ordering: .relaxed) else { throw error }
+            return Loaded()
+        }
         return Loaded(
             deadline: applier.standby.isStandby ? nil : applier.machine.nextDeadline,
             skipped: applier.skipped)
@@ -129,9 +143,8 @@ final class MachineThread<Machine: StateMachine & ~Copyable>: @unchecked Sendabl
         (self.checksums, failure) = (checksums, nil)
         if !isRestored {
             slot.clear()
-            if let durable = Machine._durable, let dataDirectory {
-                let location: DurableLocation = DurableLocation(
-                    dataDirectory: dataDirectory, cluster: cluster, snapshot: .zero)
+            if let durable = Machine._durable, let location = location(in: cluster, snapshot: .zero)
+            {
                 slot.fill(
                     Applier(
                         durable.open(location, slot.environment),
