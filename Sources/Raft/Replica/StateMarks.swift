@@ -17,11 +17,16 @@ public struct Divergence: Sendable, Hashable {
     var hasAgreedWithMajority: Bool = false
     /// True if the member keeps its state although a majority has another, because rebuilding the state has not helped.
     var isPersistent: Bool = false
+    /// True if the state is in a durable state machine's files, which the program can change outside of commands.
+    var isDurable: Bool = false
 }
 
 /// Limits how often a member rebuilds a state whose checksum differs from the majority's. If its program only encodes
-/// the same state differently, no rebuild helps, and the member would rebuild for ever.
+/// the same state differently, or changes a database when it opens it, no rebuild helps, and the member would rebuild
+/// for ever.
 struct RebuildLimit: Sendable {
+    /// True if the member runs a durable state machine.
+    var isDurable: Bool = false
     /// The number of times that the state was rebuilt since its checksum last matched a majority's.
     private var rebuilds: Int = 0
 
@@ -32,9 +37,12 @@ struct RebuildLimit: Sendable {
     /// Counts the rebuild of a state that differs from the majority's, or marks the divergence as
     /// persistent at the limit.
     mutating func review(_ divergence: Divergence) -> Divergence {
-        guard divergence.isOutvoted, divergence.comparesEncodings else { return divergence }
-        if divergence.hasAgreedWithMajority { rebuilds = 0 }
         var reviewed: Divergence = divergence
+        reviewed.isDurable = isDurable
+        guard divergence.isOutvoted, divergence.comparesEncodings || isDurable else {
+            return reviewed
+        }
+        if divergence.hasAgreedWithMajority { rebuilds = 0 }
         if rebuilds < Self.maximum { rebuilds += 1 } else { reviewed.isPersistent = true }
         return reviewed
     }
@@ -159,8 +167,13 @@ extension Divergence: CustomStringConvertible {
 
     private var advice: String {
         let change: String =
-            comparesEncodings
-            ? "adds, removes or changes a property of the state" : "changes the state or its hash"
+            if isDurable {
+                "changes its database's schema or hash, for example when it opens the database,"
+            } else if comparesEncodings {
+                "adds, removes or changes a property of the state"
+            } else {
+                "changes the state or its hash"
+            }
         let upgrade: String =
             "if the members run different programs, the cause is probably that one \(change) "
             + "without a new machine version: run the same program on all members; otherwise, "

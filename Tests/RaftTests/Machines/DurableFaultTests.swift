@@ -87,4 +87,23 @@ struct DurableFaultTests {
         #expect(try await group.start().rows == [1, 2, 3, 4, 5])
         try await group.stop()
     }
+
+    @Test func `a member whose hash always differs rebuilds twice, and then names the cause`()
+        async throws
+    {
+        let group = try makeGroup(members: 3)
+        group.configure = { $0.options.stateCheckInterval = .milliseconds(1) }
+        probe.withLock { $0.upgradedDirectory = group.path(3) + "/machine" }
+        let nodes = try (1...3).map { try group.start($0) }
+        func reports(_ words: String) -> [String] {
+            group.events.withLock { $0 }.map(\.message).filter { $0.contains(words) }
+        }
+        try await waitUntil {
+            _ = try? await nodes[0].propose(0)
+            return reports("rebuilding it").count > 2 || !reports("did not help").isEmpty
+        }
+        #expect(reports("rebuilding it").count == 2)
+        #expect(reports("did not help").first?.contains("when it opens the database") == true)
+        for member in 1...3 { try await group.stop(member) }
+    }
 }

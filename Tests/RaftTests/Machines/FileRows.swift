@@ -17,6 +17,8 @@ final class FileRows: DurableStateMachine {
         var failingSnapshotStep: Int?
         /// Called after a restore has read a part.
         var onRestoredPart: (@Sendable () -> Void)?
+        /// The directory of an instance whose hash differs from that of all others.
+        var upgradedDirectory: String?
         var mistake: Mistake?
         var firstDirectory: String?
     }
@@ -47,7 +49,10 @@ final class FileRows: DurableStateMachine {
 
     deinit { probe.withLock { $0.open -= 1 } }
 
-    var stateHash: UInt64? { contents.rows.reduce(0) { $0 &* 31 &+ UInt64($1) } }
+    var stateHash: UInt64? {
+        let schema: UInt64 = probe.withLock { $0.upgradedDirectory } == directory ? 1 : 0
+        return contents.rows.reduce(schema) { $0 &* 31 &+ UInt64($1) }
+    }
 
     func apply(_ command: Int, _ context: ApplyContext) throws -> Int {
         if mistake == .skipsByIndex, exchange(&lastIndex, with: context.index) == context.index {
