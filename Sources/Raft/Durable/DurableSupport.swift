@@ -35,10 +35,23 @@ extension RaftError {
     }
 }
 
+/// The cause of a durable state machine's failure, which decides how its member goes on.
+enum DurableFault: Sendable {
+    /// The member cannot use its files, so it stops.
+    case member
+    /// A command has thrown. Its member stops as if it had trapped there, and containment then finds out whether the
+    /// command fails on all members or only on this one.
+    case command(CommandPosition)
+    /// The files are marked as replaceable, so the member rebuilds them.
+    case replacedFiles
+}
+
 /// What a member does with a ``Durable`` state machine besides applying entries.
 protocol DurableControl: AnyObject {
     /// The first failure, if any. Once it is set, the state machine is not called again.
     var failure: RaftError? { get }
+    /// The cause of ``failure``; nil if there is none.
+    var fault: DurableFault? { get }
     /// Why the latest snapshot was abandoned, if the state machine threw an error. The member keeps serving.
     var snapshotFailure: RaftError? { get }
     /// While the member replays log entries whose effects the durable state machine has already stored in its own

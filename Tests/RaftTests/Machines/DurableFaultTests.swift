@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import SwiftRaftPlatform
 import Testing
@@ -104,6 +105,46 @@ struct DurableFaultTests {
         }
         #expect(reports("rebuilding it").count == 2)
         #expect(reports("did not help").first?.contains("when it opens the database") == true)
+        for member in 1...3 { try await group.stop(member) }
+    }
+
+    @Test func `a command that always throws stops its member twice, and is then skipped`()
+        async throws
+    {
+        probe.withLock { $0.mistake = .throwsForInput }
+        let group = try makeGroup()
+        var node = try group.start()
+        for number in 1...2 { try await node.insert(number) }
+        await #expect(throws: ProposalError.outcomeUnknown) { try await node.insert(3) }
+        for error in [try await group.failureOfStop(), try await group.failureOfStart()] {
+            #expect(error?.message.contains("cannot apply command") == true)
+        }
+        node = try group.start()
+        try await node.ready()
+        #expect(await node.status().skippedCommands == 1)
+        #expect(try await node.insert(4) == 3)
+        try await group.stop()
+        #expect(try await group.start().rows == [1, 2, 4])
+        #expect(counts.applied == 3)
+        try await group.stop()
+    }
+
+    @Test(.slow) func `a member that alone throws at a command gets the state of the others`()
+        async throws
+    {
+        let group = try makeGroup(members: 3)
+        let nodes = try await group.startAll()
+        let leader = try await leader(of: nodes)
+        let victim = leader % 3 + 1
+        probe.withLock { $0.failingDirectory = group.path(victim) + "/machine" }
+        try await nodes[leader - 1].insert(1)
+        _ = try? await nodes[victim - 1].rows
+        #expect(try await group.failureOfStop(victim) != nil)
+        #expect(try await group.failureOfStart(victim) != nil)
+        let repaired = try group.start(victim)
+        try await repaired.ready()
+        #expect(try await repaired.rows == [1])
+        #expect(counts.restored == 1)
         for member in 1...3 { try await group.stop(member) }
     }
 }

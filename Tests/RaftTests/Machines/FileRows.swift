@@ -19,6 +19,8 @@ final class FileRows: DurableStateMachine {
         var onRestoredPart: (@Sendable () -> Void)?
         /// The directory of an instance whose hash differs from that of all others.
         var upgradedDirectory: String?
+        /// The directory of an instance that throws for every command.
+        var failingDirectory: String?
         var mistake: Mistake?
         var firstDirectory: String?
     }
@@ -59,6 +61,9 @@ final class FileRows: DurableStateMachine {
             return 0
         }
         if mistake == .throwsForInput, command == 3 { throw RaftError(.inputOutput, "invalid") }
+        if probe.withLock({ $0.failingDirectory }) == directory {
+            throw FileError("read", "rows", .inputOutput)
+        }
         probe.withLock { $0.applied += 1 }
         contents.rows.append(command)
         if mistake == .writesBeforeCommit { try Self.store(contents, in: directory) }

@@ -97,8 +97,11 @@ public final class CrashNote: @unchecked Sendable {
     public func leave() { thread.store(0, ordering: .releasing) }
 
     /// Writes the note and closes its file. Do not use the note afterwards.
-    public func close() {
-        guard let file = write(.closed) else { return }
+    public func close() { close(as: .closed) }
+
+    /// Closes the note with another reason, for an owner that stops as if it had crashed.
+    package func close(as reason: Reason) {
+        guard let file = write(reason) else { return }
         _ = map(MAP_PRIVATE | MAP_ANONYMOUS, -1)
         _ = fdatasync(file)
         _ = Glibc.close(file)

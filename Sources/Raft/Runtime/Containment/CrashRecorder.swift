@@ -12,6 +12,8 @@ final class CrashRecorder: @unchecked Sendable {
     private let note: CrashNote
     /// True while the running command's position is kept in a mapping of the crash file, so that it survives `SIGKILL`.
     private(set) var isMapped: Bool = true
+    /// The command whose error is stopping the node, if any.
+    private let culprit: Locked<CommandPosition?> = Locked(nil)
 
     /// Takes over the open ``CrashFile``.
     init?(_ file: FileHandle) {
@@ -56,8 +58,15 @@ final class CrashRecorder: @unchecked Sendable {
         note.detach()
     }
 
-    /// Records in the crash file that the node has stopped cleanly. It blocks.
-    func close() { note.close() }
+    /// Makes ``close()`` record a trap at a command, because the node stops for an error that the command has thrown.
+    func blame(_ command: CommandPosition) { culprit.withLock { $0 = command } }
+
+    /// Records in the crash file how the node has stopped. It blocks.
+    func close() {
+        guard let command = culprit.withLock({ $0 }) else { return note.close() }
+        move(to: command)
+        note.close(as: .trapped)
+    }
 
     /// Wraps a command inspector, so that a crash while it decodes and names a command is attributed to that command.
     func watching(_ inspector: CommandInspector) -> CommandInspector {

@@ -5,6 +5,7 @@
 /// During a replay, it does not pass on the commands that the state machine has already committed.
 final class DurableStore<Machine: DurableStateMachine>: DurableControl {
     private(set) var failure: RaftError?
+    private(set) var fault: DurableFault?
     private(set) var snapshotFailure: RaftError?
     private(set) var replayEnd: LogIndex?
     private(set) var replyBytes: Int = 0
@@ -118,25 +119,41 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
         return nil
     }
 
+    /// Records a failure, unless there is an earlier one.
+    private func fail(_ error: RaftError, _ cause: DurableFault) {
+        if failure == nil { (failure, fault) = (error, cause) }
+    }
+
     private func fail(_ action: String, _ error: any Error) {
-        failure = RaftError(
-            .inputOutput,
-            "the state machine cannot \(action): \(error). Check the disk, then restart the member"
-                + ((isTemporary ? nil : directory).map {
-                    ". If its files are damaged, move \($0.path) away, and the member rebuilds them"
-                } ?? ""))
+        let rebuild: String? = (isTemporary ? nil : directory).map {
+            ". If its files are damaged, move \($0.path) away, and the member rebuilds them"
+        }
+        let message: String =
+            "the state machine cannot \(action): \(error). The fault is this member's: check its disk, then restart it"
+        fail(RaftError(.inputOutput, message + (rebuild ?? "")), .member)
+    }
+
+    private func fail(in command: ApplyContext, _ error: any Error) {
+        let message: String =
+            "the state machine cannot apply command \(command.position): \(error). Restart the member. If the "
+            + "command fails again on every member, the fault is the command's, and the group skips it. If another "
+            + "member applies it, the fault is this member's, and it installs a snapshot"
+        // On a standby, the context has the index of the source cluster, and containment needs that of this log.
+        let position: CommandPosition = CommandPosition(
+            index: last.index.next, offset: command.position.offset)
+        fail(RaftError(.inputOutput, message), .command(position))
     }
 
     private func refuseFiles(_ finding: String) {
-        failure = failure ?? .keepingFiles(at: directory?.path ?? "", because: finding)
+        fail(.keepingFiles(at: directory?.path ?? "", because: finding), .member)
     }
 
     /// Gives up the files, and fails with an error that makes the member rebuild its state.
     private func replaceFiles(_ finding: String) {
         attempt(to: "replace its files") { _ in try directory?.markReplaceable() }
-        failure =
-            failure
-            ?? RaftError(.logDamaged, "the state machine's files \(finding), so they are rebuilt")
+        fail(
+            RaftError(.logDamaged, "the state machine's files \(finding), so they are rebuilt"),
+            .replacedFiles)
     }
 
     // MARK: Commands
@@ -147,10 +164,12 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
     /// - Returns: nil if the state machine has failed.
     func apply(_ command: Machine.Command, _ context: ApplyContext) -> Machine.Output? {
         executed.add(context)
-        return attempt(to: "apply command \(context.position)") { machine in
-            if !exchange(&isInTransaction, with: true) { try machine.beginTransaction() }
-            return try machine.apply(command, context)
+        if !exchange(&isInTransaction, with: true) {
+            attempt(to: "begin a transaction") { try $0.beginTransaction() }
         }
+        guard failure == nil, let machine else { return nil }
+        do { return try machine.apply(command, context) } catch { fail(in: context, error) }
+        return nil
     }
 
     /// Stores the reply of the command that was just applied in the open transaction, so that

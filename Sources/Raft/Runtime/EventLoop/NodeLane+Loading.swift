@@ -47,6 +47,18 @@ extension NodeLane where Machine: ~Copyable {
         if let notify = observers.notify { look(notify) }
     }
 
+    /// Stops the member or rebuilds its state, after a state machine on its own thread has failed.
+    /// - Parameter fault: The cause; nil unless a durable state machine has reported the failure.
+    func machineFailed(_ error: RaftError, _ fault: DurableFault?) {
+        switch fault {
+        case .member: member.fail(error)
+        case .command(let position):
+            containment.recorder?.blame(position)
+            member.fail(error)
+        case .replacedFiles, nil: member.couldNotApply(error)
+        }
+    }
+
     /// Restarts the command history at the next entry that begins, if recording is on and a state machine is loaded.
     func restartHistory() {
         guard !isBlocking, lifecycle.isLoaded else { return }

@@ -249,8 +249,7 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
             node.loop.perform { [self] in
                 guard started == generation, node.member.isParticipating else { return }
                 if let failure = latest.failure {
-                    let stops: Bool = Machine._durable != nil && failure.code == .inputOutput
-                    return stops ? node.member.fail(failure) : node.member.couldNotApply(failure)
+                    return node.machineFailed(failure, latest.fault)
                 }
                 (isBusy, summary) = (false, latest)
                 node.member.replica?.releaseHeldReads()

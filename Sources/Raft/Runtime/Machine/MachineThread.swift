@@ -18,6 +18,7 @@ struct MachineSummary: Sendable {
     var isTakingSnapshot: Bool = false
     var snapshotFailure: RaftError?
     var failure: RaftError?
+    var fault: DurableFault?
 }
 
 /// The thread that creates, uses and destroys a blocking state machine. The methods under "Jobs" run only there.
@@ -180,7 +181,7 @@ final class MachineThread<Machine: StateMachine & ~Copyable>: @unchecked Sendabl
             canBeginSnapshot: applier.machine.canBeginCapture,
             isTakingSnapshot: applier.capturing != nil,
             snapshotFailure: applier.durable?.snapshotFailure,
-            failure: failure ?? applier.stateFailure)
+            failure: failure ?? applier.stateFailure, fault: applier.durable?.fault)
     }
 
     private var context: ReadContext {
