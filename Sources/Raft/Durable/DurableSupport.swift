@@ -44,6 +44,8 @@ enum DurableFault: Sendable {
     case command(CommandPosition)
     /// The files are marked as replaceable, so the member rebuilds them.
     case replacedFiles
+    /// The state machine has reported that its files are damaged. Until then they matched this member's log.
+    case damage
 }
 
 /// What a member does with a ``Durable`` state machine besides applying entries.
@@ -71,6 +73,18 @@ protocol DurableControl: AnyObject {
     func noteSnapshot(at index: LogIndex)
     /// Allows the next open to delete the state machine's files. Call it only if other members have the right state.
     func invalidate()
+    /// Fails the state machine if an error that it has thrown reports damage to its files.
+    func checkForDamage(_ error: any Error)
+}
+
+extension StateMachine where Self: ~Copyable {
+    /// Examines the error of a query, and starts a repair if a durable state machine reports damage with it.
+    /// - Returns: True if the member is at fault and not the caller, which should then ask another member.
+    package func blamesMember(for error: any Error) -> Bool {
+        guard let control = Self._durable?.control(self) else { return false }
+        control.checkForDamage(error)
+        return control.failure != nil
+    }
 }
 
 /// The hooks through which generic state machine code calls a ``Durable`` state machine.

@@ -28,8 +28,12 @@ struct DamageState: Sendable {
     /// A read of a snapshot for a backup that was postponed because a damaged value in it is being repaired, and when
     /// to try the read again.
     var postponed: (job: LogReader.SnapshotJob, until: MonotonicTime)?
+    /// How often this run has rebuilt a durable state machine's files because they were damaged.
+    var machineRepairs: Int = 0
 
     static var maximumInbox: Int { 1024 }
+    /// If the damage returns this often, it is in the disk or in the snapshot, and another rebuild would not help.
+    static var maximumMachineRepairs: Int { 2 }
 
     /// Resets what this record knew about the discarded state machine, after the member has loaded its state from disk.
     mutating func begin(logEnd: LogIndex) {

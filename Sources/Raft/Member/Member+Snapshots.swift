@@ -59,6 +59,31 @@ extension Member {
             damage: error.code == .inputOutput ? RaftError(.logDamaged, error.message) : error)
     }
 
+    /// Rebuilds the damaged files of a durable state machine. If they may be the only copy of the state, or rebuilding
+    /// has not helped, the member keeps them and stops.
+    mutating func repairMachineFiles(after error: RaftError) {
+        let path: String = "\(location)/\(DurableLocation.name)"
+        guard replica?.hasOnlyState() == false else {
+            return fail(
+                .keepingFiles(
+                    at: path, because: "are damaged (\(error)), and no other member has the state"))
+        }
+        guard damage.machineRepairs < DamageState.maximumMachineRepairs else {
+            return fail(
+                RaftError(
+                    .logDamaged,
+                    "the state machine's files in \(path) are damaged again after \(damage.machineRepairs) rebuilds "
+                        + "(\(error)). The fault is in this member's disk or snapshot. Replace the member"
+                ))
+        }
+        damage.machineRepairs += 1
+        isStateWrong = true
+        couldNotApply(
+            RaftError(
+                .logDamaged, "the state machine's files are damaged (\(error)), so they are rebuilt"
+            ))
+    }
+
     /// Rebuilds the state if the error is damage to the log or state of a serving member. Otherwise the member fails.
     mutating func take(damage error: RaftError) {
         guard error.code == .logDamaged, case .serving = phase else { return fail(error) }

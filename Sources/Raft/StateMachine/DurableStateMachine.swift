@@ -6,7 +6,8 @@
 /// a time, on a thread that may block. After a restart, it applies only the commands after its last ``commit(metadata:)``.
 ///
 /// Throw only for a fault of this member, such as an I/O error: the member then stops. Return an invalid command's
-/// error in its output. See <doc:DurableStates>.
+/// error in its output. If the files are corrupt, throw a ``RaftError`` with the code ``RaftError/Code/logDamaged``, from
+/// any method or query, and the member rebuilds them. See <doc:DurableStates>.
 public protocol DurableStateMachine: AnyObject, SendableMetatype {
     /// A client request.
     associatedtype Command: Codable & Sendable

@@ -30,6 +30,7 @@ public final class RaftQuery<
     ///   - name: The name that identifies the query on the wire.
     ///   - body: Computes the answer from the state and the argument.
     /// - Throws: Nothing. The client gets an error of `body` as ``RaftClientError/Code/invalidRequest``, with its description.
+    ///   If a durable state machine reports damage with the error, the client asks another member instead.
     @_disfavoredOverload
     public init(
         _ name: String,
@@ -48,6 +49,9 @@ public final class RaftQuery<
             let read: Read = { machine, index in
                 var writer = ByteWriter()
                 do { writer.encode(try body(machine, argument)) } catch {
+                    if machine.blamesMember(for: error) {
+                        return .failure(.unavailable, "this member's state machine has failed")
+                    }
                     return .failure(
                         .invalid,
                         "query '\(name)' has failed: "

@@ -147,4 +147,53 @@ struct DurableFaultTests {
         #expect(counts.restored == 1)
         for member in 1...3 { try await group.stop(member) }
     }
+
+    /// Runs a query that finds damage, once the member serves.
+    func findDamage(on node: RaftNode<Durable<FileRows>>) async throws {
+        _ = try await node.rows
+        await #expect(throws: ReadError.unavailable) {
+            try await node.query { _ -> Int in throw RaftError(.logDamaged, "malformed page") }
+        }
+    }
+
+    @Test func `a member repairs damaged files twice, and then stops`() async throws {
+        let group = try makeGroup(members: 3)
+        let nodes = try await group.startAll()
+        let leader = try await leader(of: nodes)
+        let victim = leader % 3 + 1
+        let node = nodes[victim - 1]
+        try await node.insert(1)
+        try await node.snapshot()
+        for repairs in 1...2 {
+            try await findDamage(on: node)
+            try await waitUntil { (try? await node.rows) == [1] }
+            #expect(counts.restored == repairs)
+        }
+        try await findDamage(on: node)
+        _ = try? await node.rows
+        let error = try await group.failureOfStop(victim)
+        #expect(error?.message.contains("damaged again after 2 rebuilds") == true)
+        for member in 1...3 { try await group.stop(member) }
+    }
+
+    @Test func `the only member keeps its damaged files and stops`() async throws {
+        let group = try makeGroup()
+        let node = try group.start()
+        try await node.insert(1)
+        try await findDamage(on: node)
+        _ = try? await node.rows
+        #expect(try await group.failureOfStop()?.code == .directoryUnusable)
+        #expect(try await group.start().rows == [1])
+        #expect(counts.applied == 1)
+        try await group.stop()
+    }
+
+    @Test func `any other error of a query is the caller's, and the member goes on`() async throws {
+        let group = try makeGroup()
+        let node = try group.start()
+        let mistake = RaftError(.invalidConfiguration, "no such table")
+        await #expect(throws: mistake) { try await node.query { _ -> Int in throw mistake } }
+        #expect(try await node.insert(1) == 1)
+        try await group.stop()
+    }
 }

@@ -205,13 +205,17 @@ extension RaftNode {
     ///   - consistency: The consistency level of the read.
     ///   - timeout: How long to wait for the read to start, as for any read.
     ///   - body: Computes the value on the state machine's thread. It may block, but commands wait meanwhile.
-    /// - Throws: ``ReadError``, or the error of `body`, which does not stop the member.
+    /// - Throws: ``ReadError``, or the error of `body`, which does not affect the member unless it reports damage.
     public func query<Store, Value: Sendable>(
         _ consistency: ReadConsistency = .linearizable, timeout: Duration? = nil,
         _ body: @escaping @Sendable (Store) throws -> Value
     ) async throws -> Value where Machine == Durable<Store> {
         try await read(consistency, timeout: timeout) { durable -> Result<Value, any Error> in
-            do { return .success(try body(durable.machine)) } catch { return .failure(error) }
+            do { return .success(try body(durable.machine)) } catch {
+                // If the member is at fault, the read fails as unavailable instead.
+                _ = durable.blamesMember(for: error)
+                return .failure(error)
+            }
         }.get()
     }
 }

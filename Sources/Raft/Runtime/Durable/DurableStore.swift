@@ -124,7 +124,17 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
         if failure == nil { (failure, fault) = (error, cause) }
     }
 
+    func checkForDamage(_ error: any Error) {
+        guard let report = error as? RaftError, report.code == .logDamaged else { return }
+        // Files that have not been compared with the log yet may hold more than it does, so they cannot be given up.
+        guard machine != nil, replayEnd == nil else {
+            return refuseFiles("are damaged (\(report))")
+        }
+        fail(report, .damage)
+    }
+
     private func fail(_ action: String, _ error: any Error) {
+        checkForDamage(error)
         let rebuild: String? = (isTemporary ? nil : directory).map {
             ". If its files are damaged, move \($0.path) away, and the member rebuilds them"
         }
@@ -134,6 +144,7 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
     }
 
     private func fail(in command: ApplyContext, _ error: any Error) {
+        checkForDamage(error)
         let message: String =
             "the state machine cannot apply command \(command.position): \(error). Restart the member. If the "
             + "command fails again on every member, the fault is the command's, and the group skips it. If another "
@@ -234,6 +245,7 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
     func attemptForSnapshot<Value>(_ body: (Machine) throws -> Value) -> Value? {
         guard failure == nil, let machine else { return nil }
         do { return try body(machine) } catch {
+            checkForDamage(error)
             snapshotFailure = RaftError(.inputOutput, NodeEvent.machineSnapshotFailed + "\(error)")
             return nil
         }

@@ -55,6 +55,7 @@ extension NodeLane where Machine: ~Copyable {
         case .command(let position):
             containment.recorder?.blame(position)
             member.fail(error)
+        case .damage: member.repairMachineFiles(after: error)
         case .replacedFiles, nil: member.couldNotApply(error)
         }
     }
