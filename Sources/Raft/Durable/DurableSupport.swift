@@ -39,8 +39,8 @@ extension RaftError {
 enum DurableFault: Sendable {
     /// The member cannot use its files, so it stops.
     case member
-    /// A command has thrown. Its member stops as if it had trapped there, and containment then finds out whether the
-    /// command fails on all members or only on this one.
+    /// A command has thrown, and neither the error nor the disk points to the member. The member stops as if it had
+    /// trapped there, and containment then finds out whether the command fails on all members or only on this one.
     case command(CommandPosition)
     /// The files are marked as replaceable, so the member rebuilds them.
     case replacedFiles

@@ -30,7 +30,8 @@ public protocol DurableStateMachine: AnyObject, SendableMetatype {
     ///   - command: A command that the state does not reflect yet.
     ///   - context: The command's cluster time and position in the log.
     /// - Throws: If this member cannot apply it. The instance is then released without a commit, and the member stops.
-    ///   The error counts as a crash at this command; see <doc:CrashingCommands>.
+    ///   Throw a ``RaftError`` for a fault of this member. Another error can count as a crash at this command; see
+    ///   <doc:DurableStates>.
     func apply(_ command: Command, _ context: ApplyContext) throws -> Output
 
     /// Commits the open transaction and the library's metadata, atomically.

@@ -129,6 +129,35 @@ struct DurableFaultTests {
         try await group.stop()
     }
 
+    static let memberErrors: [any Error] = [
+        RaftError(.inputOutput, "the size limit is reached"), FileError("write", "rows", .other(0)),
+        FileRows.Failure(description: "SQLite error 13: database or disk is full"),
+    ]
+
+    @Test(arguments: memberErrors.indices)
+    func `an error of the member never makes it skip a command`(number: Int) async throws {
+        let group = try makeGroup()
+        let node = try group.start()
+        try await node.insert(1)
+        probe.withLock { $0.applyError = Self.memberErrors[number] }
+        await #expect(throws: ProposalError.outcomeUnknown) { try await node.insert(2) }
+        #expect(try await group.failureOfStop()?.message.contains("check its disk") == true)
+        for _ in 1...2 { #expect(try await group.failureOfStart()?.code == .inputOutput) }
+        probe.withLock { $0.applyError = nil }
+        #expect(try await group.start().rows == [1, 2])
+        try await group.stop()
+    }
+
+    @Test func `an unknown error is the member's if its disk fails a test write`() async throws {
+        let group = try makeGroup()
+        let node = try group.start()
+        try await node.insert(1)
+        try Files.rename(group.path() + "/machine", to: group.path() + "/unmounted")
+        probe.withLock { $0.applyError = FileRows.Failure(description: "error 17") }
+        await #expect(throws: ProposalError.outcomeUnknown) { try await node.insert(2) }
+        #expect(try await group.failureOfStop()?.message.contains("check its disk") == true)
+    }
+
     @Test(.slow) func `a member that alone throws at a command gets the state of the others`()
         async throws
     {

@@ -10,6 +10,9 @@ final class FileRows: DurableStateMachine {
             throwsForInput
     }
 
+    /// An error of a database, whose type the library does not know.
+    struct Failure: Error, CustomStringConvertible { let description: String }
+
     struct Probe {
         var (applied, restored, open, mostOpen) = (0, 0, 0, 0)
         var failsCommit = false
@@ -21,6 +24,8 @@ final class FileRows: DurableStateMachine {
         var upgradedDirectory: String?
         /// The directory of an instance that throws for every command.
         var failingDirectory: String?
+        /// The error that every instance throws for every command.
+        var applyError: (any Error)?
         var mistake: Mistake?
         var firstDirectory: String?
     }
@@ -60,9 +65,12 @@ final class FileRows: DurableStateMachine {
         if mistake == .skipsByIndex, exchange(&lastIndex, with: context.index) == context.index {
             return 0
         }
-        if mistake == .throwsForInput, command == 3 { throw RaftError(.inputOutput, "invalid") }
+        if mistake == .throwsForInput, command == 3 {
+            throw Failure(description: "CHECK constraint failed")
+        }
+        if let error = probe.withLock({ $0.applyError }) { throw error }
         if probe.withLock({ $0.failingDirectory }) == directory {
-            throw FileError("read", "rows", .inputOutput)
+            throw Failure(description: "no such column")
         }
         probe.withLock { $0.applied += 1 }
         contents.rows.append(command)

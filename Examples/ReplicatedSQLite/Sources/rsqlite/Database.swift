@@ -19,17 +19,9 @@ struct Reply: Codable {
     var error: String?
 }
 
+/// An error for which the statement is at fault, so that every member gets it.
 struct SQLError: Error, CustomStringConvertible {
-    var code: Int32 = SQLITE_ERROR
     let description: String
-
-    /// Whether the statement is at fault, so that every member gets this error.
-    var isDeterministic: Bool {
-        [
-            SQLITE_ERROR, SQLITE_CONSTRAINT, SQLITE_MISMATCH, SQLITE_TOOBIG, SQLITE_RANGE,
-            SQLITE_AUTH,
-        ].contains(code)
-    }
 }
 
 /// The replicated state: one SQLite database.
@@ -80,7 +72,7 @@ final class Database: DurableStateMachine {
         do {
             reply.rows = try connection.runForClient(command, limit: limit)
             uncommitted.append(command)
-        } catch let error as SQLError where error.isDeterministic {
+        } catch let error as SQLError {
             reply.error = error.description
             guard connection.isInTransaction else {
                 // When SQLite interrupts a write, it rolls back the whole transaction. Members group
@@ -184,7 +176,16 @@ private final class Connection {
         if code == SQLITE_INTERRUPT, let limit {
             throw SQLError(description: "the statement exceeded its limit of \(limit)")
         }
-        throw SQLError(code: code, description: String(cString: sqlite3_errmsg(handle)))
+        let message: String = String(cString: sqlite3_errmsg(handle))
+        switch code {
+        case SQLITE_ERROR, SQLITE_CONSTRAINT, SQLITE_MISMATCH, SQLITE_TOOBIG, SQLITE_RANGE,
+            SQLITE_AUTH:
+            throw SQLError(description: message)
+        // The member rebuilds its database, and sends its clients to other members.
+        case SQLITE_CORRUPT, SQLITE_NOTADB: throw RaftError(.logDamaged, message)
+        // A fault of this member, such as a full disk, must not count against a command.
+        default: throw RaftError(.inputOutput, message)
+        }
     }
 }
 

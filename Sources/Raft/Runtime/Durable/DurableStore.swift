@@ -143,10 +143,15 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
         fail(RaftError(.inputOutput, message + (rebuild ?? "")), .member)
     }
 
+    /// Records the error of a command. It counts against the command only if nothing points to this member.
     private func fail(in command: ApplyContext, _ error: any Error) {
-        checkForDamage(error)
+        let action: String = "apply command \(command.position)"
+        guard !MemberErrors.contains(error) else { return fail(action, error) }
+        do { try directory?.checkDisk() } catch let problem {
+            return fail(action, RaftError(.inputOutput, "\(error) (\(problem))"))
+        }
         let message: String =
-            "the state machine cannot apply command \(command.position): \(error). Restart the member. If the "
+            "the state machine cannot \(action): \(error). Restart the member. If the "
             + "command fails again on every member, the fault is the command's, and the group skips it. If another "
             + "member applies it, the fault is this member's, and it installs a snapshot"
         // On a standby, the context has the index of the source cluster, and containment needs that of this log.

@@ -53,6 +53,23 @@ final class MachineDirectory {
         try FileTree.empty(path)
     }
 
+    /// Throws if the disk is nearly full, or if a test write to it fails.
+    func checkDisk() throws {
+        guard dataDirectory != nil else { return }
+        // A failed transaction may have returned its space, so a disk that is nearly full counts as full. A file system
+        // without a size, such as ramfs, reports a capacity of 0.
+        let (capacity, freeBytes): (Int, Int) = try Files.space(at: path)
+        guard capacity == 0 || freeBytes >= 64 << 20 else {
+            throw RaftError(.noSpace, "only \(freeBytes) bytes are free in \(path)")
+        }
+        let name: String = "\(path)/.raft-disk-check"
+        let file: FileDescriptor = try Files.open(name, [.write, .create])
+        defer { file.close() }
+        try Files.unlink(name)
+        try Files.pwrite(file, [UInt8](repeating: 0xFF, count: 1 << 20), at: 0)
+        try Files.fsync(file)
+    }
+
     private func hasMarker(_ name: String) -> Bool {
         dataDirectory.map { Files.exists("\($0)/\(name)") } ?? false
     }
