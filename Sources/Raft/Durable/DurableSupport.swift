@@ -73,6 +73,9 @@ protocol DurableControl: AnyObject {
     func noteSnapshot(at index: LogIndex)
     /// Allows the next open to delete the state machine's files. Call it only if other members have the right state.
     func invalidate()
+    /// Fails the state machine, so that the member keeps the files and stops.
+    /// - Parameter finding: How the files disagree with the log.
+    func refuseFiles(_ finding: String)
     /// Fails the state machine if an error that it has thrown reports damage to its files.
     func checkForDamage(_ error: any Error)
 }

@@ -68,6 +68,19 @@ final class MachineGroup<Machine: StateMachine>: @unchecked Sendable {
         return try await failureOfStop(member)
     }
 
+    /// Waits until a member stops by itself, and returns its error.
+    func awaitFailure(_ member: Int = 1) async throws -> RaftError? {
+        guard let life = lives.removeValue(forKey: member) else { return nil }
+        do {
+            try await withTaskCancellationHandler {
+                try await life.task.value
+            } onCancel: {
+                life.node.stop()
+            }
+        } catch let error as RaftError { return error }
+        return nil
+    }
+
     /// Stops a member, and returns the error with which it has ended, if any.
     func failureOfStop(_ member: Int = 1) async throws -> RaftError? {
         do { try await stop(member) } catch let error as RaftError { return error }

@@ -74,7 +74,8 @@ struct OnlyCopyTests {
         #expect(try storedRows(in: old.path) == Array(1...last))
     }
 
-    @Test(.slow) func `a follower keeps files that are ahead of its cluster`() async throws {
+    @Test(.slow, arguments: [false, true])
+    func `a follower keeps files that are ahead of its cluster`(hasClient: Bool) async throws {
         let group = try MachineGroup<Durable<FileRows>>(members: 3, probe)
         let old = try TemporaryDirectory()
         try await group.startAll()[2].insert(1)
@@ -88,8 +89,9 @@ struct OnlyCopyTests {
             try group.start($0, on: POSIXFileSystem(directory: "\(old.path)/\($0)"))
         }
         for node in others { try await node.ready() }
-        expectRefusal(
-            try await group.failureOfStart(3, on: POSIXFileSystem(directory: old.path + "/3")))
+        let follower = try group.start(3, on: POSIXFileSystem(directory: old.path + "/3"))
+        if hasClient { await #expect(throws: ReadError.self) { try await follower.rows } }
+        expectRefusal(try await group.awaitFailure(3), saying: "the cluster has not committed")
         #expect(try storedRows(in: old.path + "/3") == Array(1...20))
         for member in 1...2 { try await group.stop(member) }
     }
@@ -105,6 +107,8 @@ struct OnlyCopyTests {
         try await group.stop()
         try FileTree.empty(group.path() + "/snapshots")
         node = try group.start()
+        // The rebuild fails the proposals that are pending.
+        try await node.ready()
         #expect(try await node.insert(2) == 2)
         #expect(try await node.rows == [1, 2, 3, 4])
         try await group.stop()

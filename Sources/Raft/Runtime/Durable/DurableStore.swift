@@ -160,7 +160,7 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
         fail(RaftError(.inputOutput, message), .command(position))
     }
 
-    private func refuseFiles(_ finding: String) {
+    func refuseFiles(_ finding: String) {
         fail(.keepingFiles(at: directory?.path ?? "", because: finding), .member)
     }
 

@@ -184,7 +184,8 @@ extension NodeLane where Machine: ~Copyable {
         let token: UInt64 = readers.waiting.nextToken
         guard patience.call?.begin(as: token) ?? true else { return }
         if let refusal = member.readRefusal { return reader.failure(refusal) }
-        let reader: Reader = isBlocking ? limit(reader, for: patience, at: now) : reader
+        let reader: Reader =
+            isBlocking ? limit(reader, consistency, for: patience, at: now) : reader
         let admission = member.replica?.read(
             token, consistency, deadline: patience.deadline, at: now)
         switch admission {
@@ -195,9 +196,13 @@ extension NodeLane where Machine: ~Copyable {
     }
 
     @inline(never)
-    private func limit(_ reader: Reader, for caller: Patience, at now: Moment) -> Reader {
-        BlockingDriver<Machine>.limit(
-            reader, for: caller, timeout: now.monotonic + member.configuration.options.readTimeout)
+    private func limit(
+        _ reader: Reader, _ consistency: ReadConsistency, for caller: Patience, at now: Moment
+    ) -> Reader {
+        let checksFiles: Bool = Machine._durable != nil && consistency == .linearizable
+        return BlockingDriver<Machine>.limit(
+            checksFiles ? BlockingDriver<Machine>.requiringReplay(reader) : reader, for: caller,
+            timeout: now.monotonic + member.configuration.options.readTimeout)
     }
 
     /// Starts a read between two event-loop iterations. If it could overtake earlier requests or

@@ -21,6 +21,8 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
     private var hasRead: Bool = false
     /// The entry after which executed commands are added to the command history; nil while they are not recorded.
     private var historyStart: LogIndex?
+    /// The earliest time at which a follower asks its leader again whether its durable files are ahead of the cluster.
+    private var nextCheck: MonotonicTime = .zero
 
     /// A leader accepts no commands while the next entry to apply is older than this.
     private static var maximumLagMilliseconds: Int64 { 5000 }
@@ -69,6 +71,21 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
             }, failure: reader.failure)
     }
 
+    /// Wraps a linearizable read so that it stops the member if a durable state machine's files are ahead of the cluster.
+    ///
+    /// Such a read runs after every entry that any member had applied when the read began. So by then, the replay has
+    /// reached all files that belong to this log.
+    static func requiringReplay(_ reader: Node.Reader) -> Node.Reader {
+        Node.Reader(
+            body: { machine, context in
+                guard let control = Machine._durable?.control(machine), let end = control.replayEnd
+                else { return reader.body(machine, context) }
+                control.refuseFiles("reflect entry \(end), which the cluster has not committed")
+                reader.failure(.unavailable)
+                return true
+            }, failure: reader.failure)
+    }
+
     func add(_ reader: Node.Reader) { readers.withLock { $0.append(reader) } }
 
     /// Queues a watcher's first call, with the current state, ahead of the waiting reads.
@@ -96,7 +113,7 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
         guard node.member.isParticipating else { return }
         limitBacklog(of: node)
         guard !isBusy else { return }
-        if summary.visibleIndex > summary.index, rejectsState(of: node) { return }
+        if summary.visibleIndex > summary.index, rejectsState(of: node, at: now) { return }
         if let recorder = node.containment.recorder, recorder.isMapped, node.member.isReady {
             recorder.unmap()
         }
@@ -106,11 +123,7 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
             historyStart = summary.visibleIndex
             node.history.restart(after: summary.visibleIndex, because: reason)
         }
-        // Durable files reflect only commits of a term that is on disk. So after a restart, the member follows no
-        // leader that is older than its files.
-        if entries.isEmpty, node.member.hasBacklog(),
-            Machine._durable == nil || node.member.replica?.core.durability.isTermDurable == true
-        {
+        if entries.isEmpty, node.member.hasBacklog() {
             entries = node.takeCommitted().map {
                 ($0, node.member.replica?.precautions(for: $0.index))
             }
@@ -124,13 +137,23 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
         }
     }
 
-    /// Stops the member if it has caught up, and a durable state machine's files are still ahead of the committed log.
-    ///
-    /// This means that either the log or the state machine's files were restored from a copy.
-    private func rejectsState(of node: Node) -> Bool {
+    /// Checks a durable state machine's files that are ahead of the commit index, although the member has caught up.
+    /// Either the log or the files may have been restored from a copy.
+    /// - Returns: True if the member stops.
+    private func rejectsState(of node: Node, at now: Moment) -> Bool {
         guard let commit = node.member.replica?.core.commitIndex, commit < summary.visibleIndex,
             node.member.replica?.catchesUp() == true
         else { return false }
+        guard node.member.replica?.core.role == .leader else {
+            // A follower applies entries before it has synced them, so a crash can leave its files ahead of its log. It
+            // may then know a leader but not yet its commit index. Only a linearizable read tells the cases apart.
+            if now.monotonic >= nextCheck {
+                nextCheck = now.monotonic + .seconds(1)
+                let check: Node.Reader = Node.Reader(body: { _, _ in true }, failure: { _ in })
+                node.request(.read(.linearizable, Node.Patience(), check))
+            }
+            return false
+        }
         node.member.fail(
             .keepingFiles(
                 at: "\(node.member.location)/\(DurableLocation.name)",
