@@ -71,7 +71,8 @@ protocol DurableControl: AnyObject {
     /// Reports the newest durable snapshot. Its session table has the earlier cached replies, so
     /// the state machine's metadata no longer needs them.
     func noteSnapshot(at index: LogIndex)
-    /// Allows the next open to delete the state machine's files. Call it only if other members have the right state.
+    /// Allows the next open to delete the state machine's files, if they have matched the log. Call it only if other
+    /// members have the right state.
     func invalidate()
     /// Fails the state machine, so that the member keeps the files and stops.
     /// - Parameter finding: How the files disagree with the log.

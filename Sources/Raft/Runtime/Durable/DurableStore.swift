@@ -258,5 +258,10 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
 
     func noteSnapshot(at index: LogIndex) { journal?.noteSnapshot(at: index) }
 
-    func invalidate() { try? directory?.markReplaceable() }
+    func invalidate() {
+        // Files that the replay has not confirmed, or has refused, may hold more than the other members do. The next
+        // open compares them with the log again.
+        guard replayEnd == nil, failure?.code != .directoryUnusable else { return }
+        try? directory?.markReplaceable()
+    }
 }
