@@ -131,7 +131,6 @@ struct DurableFaultTests {
 
     static let memberErrors: [any Error] = [
         RaftError(.inputOutput, "the size limit is reached"), FileError("write", "rows", .other(0)),
-        FileRows.Failure(description: "SQLite error 13: database or disk is full"),
     ]
 
     @Test(arguments: memberErrors.indices)

@@ -146,7 +146,7 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
     /// Records the error of a command. It counts against the command only if nothing points to this member.
     private func fail(in command: ApplyContext, _ error: any Error) {
         let action: String = "apply command \(command.position)"
-        guard !MemberErrors.contains(error) else { return fail(action, error) }
+        if error is RaftError || error is FileError { return fail(action, error) }
         do { try directory?.checkDisk() } catch let problem {
             return fail(action, RaftError(.inputOutput, "\(error) (\(problem))"))
         }
