@@ -19,5 +19,12 @@ public struct ReadContext: Sendable, Hashable {
     /// The index of the last applied entry.
     public let appliedIndex: LogIndex
     /// The cluster time of the last applied entry.
+    ///
+    /// In a `RaftQuery` and in a node's `query` methods, it is the member's estimate of the current cluster time, if
+    /// that is later.
     public let now: ClusterTime
+
+    package init(appliedIndex: LogIndex, now: ClusterTime) {
+        (self.appliedIndex, self.now) = (appliedIndex, now)
+    }
 }

@@ -5,12 +5,18 @@ internal import Synchronization
 
 /// Lets an event loop tell its clients which work has crashed another thread, before the process ends.
 package final class CrashNotice: Sendable {
+    /// What one thread is running.
+    private struct Work {
+        let notice: Unmanaged<CrashNotice>
+        let number: Int
+    }
+
     private let loop: EventLoop
-    private let running: Atomic<Int> = Atomic(0)
+    private let crashedNumber: Atomic<Int> = Atomic(0)
     private let hasCrashed: Atomic<Bool> = Atomic(false)
     private let isDelivered: Atomic<Bool> = Atomic(false)
 
-    /// Holds each thread's notice during ``watching(_:_:)``.
+    /// Points to each thread's `Work` during ``watching(_:_:)``.
     static let key: pthread_key_t = {
         var key: pthread_key_t = pthread_key_t()
         let code: Int32 = pthread_key_create(&key, nil)
@@ -24,18 +30,20 @@ package final class CrashNotice: Sendable {
         FaultHandler.install()
     }
 
-    /// Runs work under a number of the caller's choice. Only one thread at a time may call it.
+    /// Runs work under a number of the caller's choice. Several threads may call it at once.
     package func watching<Value>(_ number: Int, _ body: () -> Value) -> Value {
         FaultHandler.prepareThread()
-        running.store(number, ordering: .relaxed)
-        pthread_setspecific(Self.key, Unmanaged.passUnretained(self).toOpaque())
-        defer { pthread_setspecific(Self.key, nil) }
-        return body()
+        var work: Work = Work(notice: .passUnretained(self), number: number)
+        return withUnsafeMutablePointer(to: &work) { pointer in
+            pthread_setspecific(Self.key, pointer)
+            defer { pthread_setspecific(Self.key, nil) }
+            return body()
+        }
     }
 
     /// The number of the work that has crashed, if any.
     package var culprit: Int? {
-        hasCrashed.load(ordering: .acquiring) ? running.load(ordering: .relaxed) : nil
+        hasCrashed.load(ordering: .acquiring) ? crashedNumber.load(ordering: .relaxed) : nil
     }
 
     /// Lets the crash take its course.
@@ -44,7 +52,9 @@ package final class CrashNotice: Sendable {
     /// Waits up to a second for the loop. It runs in a signal handler, so it neither allocates nor takes locks.
     static func deliverCurrent() {
         guard let pointer = pthread_getspecific(key) else { return }
-        let notice: CrashNotice = Unmanaged<CrashNotice>.fromOpaque(pointer).takeUnretainedValue()
+        let work: Work = pointer.load(as: Work.self)
+        let notice: CrashNotice = work.notice.takeUnretainedValue()
+        notice.crashedNumber.store(work.number, ordering: .relaxed)
         // Requests that were sent together with the culprit get time to arrive.
         _ = poll(nil, 0, 100)
         notice.hasCrashed.store(true, ordering: .releasing)

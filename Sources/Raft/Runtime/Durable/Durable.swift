@@ -18,6 +18,8 @@ public final class Durable<Machine: DurableStateMachine>: StateMachine {
     private let store: DurableStore<Machine>
     /// The snapshot in progress: the closure that returns its next part, and its header, which is nil once written.
     private var snapshot: (nextPart: SnapshotParts, header: ExecutionCount?)?
+    /// The pool that may have read views of the state machine. They are closed before it is released.
+    var views: ViewPool<Durable>?
 
     /// The wrapped state machine, for reading.
     /// - Throws: If the state machine has failed.
@@ -30,7 +32,10 @@ public final class Durable<Machine: DurableStateMachine>: StateMachine {
 
     private init(store: DurableStore<Machine>) { self.store = store }
 
-    deinit { snapshot = nil }
+    deinit {
+        views?.close()
+        snapshot = nil
+    }
 
     /// Creates the initial state in a temporary directory.
     public convenience init(_ environment: Environment) {

@@ -217,6 +217,7 @@ extension NodeLane where Machine: ~Copyable {
     }
 
     private func withdrawRead(_ call: any RevocableCall) {
+        blocking?.views.noteCancellation()
         guard let token = call.number, let reader = readers.waiting.remove(token) else { return }
         member.replica?.withdrawRead(token)
         reader.failure(.cancelled)

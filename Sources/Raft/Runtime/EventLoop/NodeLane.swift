@@ -217,7 +217,10 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
             timer = SliceTimer(
                 HeartbeatRepeater(
                     transport, interval: member.configuration.options.core.heartbeatInterval))
-        case .blocking: blocking = BlockingDriver(MachineThread(slot, disk.fileSystem))
+        case .blocking:
+            blocking = BlockingDriver(
+                MachineThread(slot, disk.fileSystem),
+                views: ViewPool(on: loop, member.configuration.options))
         case .stepped: break
         }
         disk.startLog(
@@ -292,11 +295,13 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
     @inline(never)
     private func finishBlockingTurn(at now: Moment) -> Turn {
         member.damage.inbox.removeAll()
+        blocking?.views.check(at: now.monotonic)
         blocking?.proceed(for: self, at: now)
         carryOut(at: now)
         turnTimes.add(monotonicTime - now.monotonic)
         var deadline: MonotonicTime? = member.nextDeadline(at: now)
         if let first = early.deadline { deadline = min(deadline ?? first, first) }
+        if let check = blocking?.views.nextCheck { deadline = min(deadline ?? check, check) }
         return Turn(deadline: deadline?.nanoseconds)
     }
 

@@ -9,6 +9,9 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
     typealias Node = NodeLane<Machine>
 
     let thread: MachineThread<Machine>
+    let views: ViewPool<Machine>
+    /// The cluster time at the start of the latest job that serves reads. The state machine's thread reads it.
+    let clusterTime: Locked<ClusterTime> = Locked(.zero)
     /// What the event loop knows of the state machine, as of the end of the last job on the state machine's thread.
     private(set) var summary: MachineSummary = MachineSummary()
     private var isBusy: Bool = false
@@ -27,7 +30,9 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
     /// A leader accepts no commands while the next entry to apply is older than this.
     private static var maximumLagMilliseconds: Int64 { 5000 }
 
-    init(_ thread: MachineThread<Machine>) { self.thread = thread }
+    init(_ thread: MachineThread<Machine>, views: ViewPool<Machine>) {
+        (self.thread, self.views) = (thread, views)
+    }
 
     func begin(at origin: Origin, isRestored: Bool, for node: Node) {
         guard let cluster = node.member.replica?.cluster, let checksums = node.member.replica?.marks
@@ -106,6 +111,7 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
             generation + 1, false, [], nil, nil
         )
         for reader in readers.withLock({ exchange(&$0, with: []) }) { reader.failure(error) }
+        views.abandon(because: error)
     }
 
     /// Starts the next job on the state machine's thread, which serves reads or applies entries, unless one is running.
@@ -184,6 +190,7 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
     /// Starts a job on the state machine's thread that serves the queued reads, and takes a part of
     /// a snapshot if needed.
     private func read(_ need: SnapshotNeed?, for node: Node) {
+        clusterTime.withLock { [now = node.clusterTime] in $0 = now }
         run(for: node) {
             [thread, readers, count = readers.withLock { $0.count }] () -> CapturedPart? in
             thread.serve(atMost: count) {

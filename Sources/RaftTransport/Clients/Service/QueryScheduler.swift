@@ -25,13 +25,15 @@ package struct QueryScheduler<Machine: StateMachine & ~Copyable> {
         /// Runs the batch's queries in order, until the answers reach the byte limit or time runs out. At least one
         /// runs.
         package func run(
-            on machine: borrowing Machine, at index: LogIndex, hasTime: () -> Bool = { true },
+            on machine: borrowing Machine, at index: LogIndex, now: ClusterTime = .zero,
+            hasTime: () -> Bool = { true },
             watching: (_ query: Int, () -> ServiceReply) -> ServiceReply = { $1() }
         ) -> [ServiceReply] {
             var replies: [ServiceReply] = []
             var byteCount: Int = 0
+            let context: ReadContext = ReadContext(appliedIndex: index, now: now)
             for query in queries where byteCount < byteLimit {
-                let reply: ServiceReply = watching(query.number) { query.read(machine, index) }
+                let reply: ServiceReply = watching(query.number) { query.read(machine, context) }
                 if case .answer(let bytes, _) = reply { byteCount += bytes.count }
                 replies.append(reply)
                 if !hasTime() { break }
@@ -76,6 +78,8 @@ package struct QueryScheduler<Machine: StateMachine & ~Copyable> {
     private let batchBytes: Int
     private let names: [String]
     private var levels: [Level] = [Level(), Level(), Level()]
+    /// The queries that run on read views, and not in batches. The driver starts and finishes them.
+    var views: ViewQueryQueue<Machine> = ViewQueryQueue()
 
     /// - Parameter batchBytes: A batch of queries ends when its answers total this many bytes.
     package init(_ table: QueryTable<Machine>, batchBytes: Int = 1 << 20) {
@@ -89,14 +93,7 @@ package struct QueryScheduler<Machine: StateMachine & ~Copyable> {
         _ requests: [ServiceWork.Query], _ engine: inout ServiceEngine
     ) -> [Batch] {
         for request in requests {
-            guard let read = table.prepare(request, &engine) else { continue }
-            let level: Int = Self.level(of: request.consistency)
-            let id: Int = request.ticket.connection
-            if levels[level].waiting[id] == nil { levels[level].order.append(id) }
-            levels[level].waiting[id, default: Queue()].append(
-                Query(
-                    ticket: request.ticket, consistency: request.consistency, read: read,
-                    number: names.firstIndex(of: request.name) ?? 0))
+            if let query = table.prepare(request, &engine) { add(query, for: request) }
         }
         var batches: [Batch] = []
         for level in levels.indices where !levels[level].order.isEmpty {
@@ -109,6 +106,26 @@ package struct QueryScheduler<Machine: StateMachine & ~Copyable> {
                 Batch(consistency: first.consistency, queries: queries, byteLimit: batchBytes))
         }
         return batches
+    }
+
+    private mutating func add(_ query: AnyRaftQuery<Machine>.Bound, for request: ServiceWork.Query)
+    {
+        let (ticket, consistency): (ServiceWork.Ticket, ReadConsistency) = (
+            request.ticket, request.consistency
+        )
+        let level: Int = Self.level(of: consistency)
+        let number: Int = names.firstIndex(of: request.name) ?? 0
+        switch query {
+        case .onView(let read):
+            views.add(
+                .init(ticket: ticket, consistency: consistency, read: read, number: number),
+                level: level)
+        case .onMachine(let read):
+            let id: Int = ticket.connection
+            if levels[level].waiting[id] == nil { levels[level].order.append(id) }
+            levels[level].waiting[id, default: Queue()].append(
+                Query(ticket: ticket, consistency: consistency, read: read, number: number))
+        }
     }
 
     /// Sends the replies to those queries of a batch that have run. The others wait for the next batch.
@@ -140,11 +157,13 @@ package struct QueryScheduler<Machine: StateMachine & ~Copyable> {
             .invalid,
             "a call of query '\(names[number])' has crashed the member; correct the query or its argument before you try again"
         )
+        func reply(to query: Int) -> ServiceReply {
+            isBlamed && query == number ? crash : ServiceReply(ReadError.stopped)
+        }
+        for query in views.abandon() { engine.finish(query.ticket, reply(to: query.number)) }
         for level in exchange(&levels, with: Array(repeating: Level(isRunning: true), count: 3)) {
             for query in level.order.flatMap({ level.waiting[$0]?.elements ?? [] }) {
-                engine.finish(
-                    query.ticket,
-                    isBlamed && query.number == number ? crash : ServiceReply(ReadError.stopped))
+                engine.finish(query.ticket, reply(to: query.number))
             }
         }
     }

@@ -121,11 +121,11 @@ package struct QueryTable<Machine: StateMachine & ~Copyable>: Sendable {
 
     package init(_ query: AnyRaftQuery<Machine>) { queries[query.name] = query }
 
-    /// Returns the closure that runs a client's query. If the request is invalid or unauthorized, sends the client an
+    /// Binds a client's query to its argument. If the request is invalid or unauthorized, sends the client an
     /// error and returns `nil`.
-    package func prepare(
+    func prepare(
         _ request: ServiceWork.Query, _ engine: inout ServiceEngine
-    ) -> AnyRaftQuery<Machine>.Read? {
+    ) -> AnyRaftQuery<Machine>.Bound? {
         guard let query = queries[request.name] else {
             let name = String(decoding: request.name.utf8.prefix(100), as: UTF8.self)
             engine.finish(

@@ -12,6 +12,7 @@ final class ServiceDriver<Machine: StateMachine & ~Copyable>: TurnTaker, @unchec
         case commands([ServiceWork.Ticket], Outcomes<Machine.Output>)
         case reply(ServiceWork.Ticket, ServiceReply)
         case answers(QueryScheduler<Machine>.Batch, [ServiceReply])
+        case viewAnswer(serial: UInt64, ServiceReply)
         case status(NodeStatus)
     }
 
@@ -75,6 +76,7 @@ final class ServiceDriver<Machine: StateMachine & ~Copyable>: TurnTaker, @unchec
                 flush()
                 listener.close()
                 for id in sockets.keys.sorted() { close(id) }
+                queries.views.cancel { _ in true }
                 publishMetrics()
                 loop.remove(self)
                 loop.stop()
@@ -101,6 +103,7 @@ final class ServiceDriver<Machine: StateMachine & ~Copyable>: TurnTaker, @unchec
         flush()
         if culprit != nil { crashNotice.markDelivered() }
         hasAbandonedQueries = culprit != nil
+        queries.views.cancel { !engine.isOpen($0.connection) }
         return Turn(deadline: engine.deadline?.nanoseconds)
     }
 
@@ -138,7 +141,9 @@ final class ServiceDriver<Machine: StateMachine & ~Copyable>: TurnTaker, @unchec
         for batch in queries.schedule(work.queries, &engine) {
             node.read(batch.consistency) { [self] machine, context in
                 let end: UInt64 = SystemClock.coarseNanoseconds() + 20_000_000
-                let replies: [ServiceReply] = batch.run(on: machine, at: context.appliedIndex) {
+                let replies: [ServiceReply] = batch.run(
+                    on: machine, at: context.appliedIndex, now: node.queryContext(context).now
+                ) {
                     SystemClock.coarseNanoseconds() < end
                 } watching: {
                     crashNotice.watching($0, $1)
@@ -147,6 +152,11 @@ final class ServiceDriver<Machine: StateMachine & ~Copyable>: TurnTaker, @unchec
             } failure: {
                 self.post(.answers(batch, batch.failing($0)))
             }
+        }
+        queries.views.start(engine) { query, serial in
+            query.read.start(
+                node, query.consistency, { [self] in crashNotice.watching(query.number, $0) },
+                { [self] in post(.viewAnswer(serial: serial, $0)) })
         }
     }
 
@@ -163,6 +173,7 @@ final class ServiceDriver<Machine: StateMachine & ~Copyable>: TurnTaker, @unchec
             case .reply(let ticket, let reply): engine.finish(ticket, reply)
             case .answers(let batch, let replies):
                 if !hasAbandonedQueries { queries.finish(batch, replies, &engine) }
+            case .viewAnswer(let serial, let reply): queries.views.finish(serial, reply, &engine)
             case .status(let status): engine.update(status)
             }
         }
