@@ -5,6 +5,8 @@ public struct RaftClientOptions: Sendable, Hashable {
     /// How long a call may take, including retries, unless it has a timeout of its own.
     public var timeout: Duration = .seconds(10)
     /// How long to wait for a connection, or for a silent member, before trying another member.
+    ///
+    /// A member that runs a query says so every 100 ms, so a query can take longer than this.
     public var responseTimeout: Duration = .seconds(2)
     /// The idle time after which the client's session expires, from one second to one day.
     ///

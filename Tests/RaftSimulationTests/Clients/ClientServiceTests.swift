@@ -140,8 +140,8 @@ import Testing
         #expect(pair.service.metrics.refusals[.unauthorized] == 50 && events.withLock { $0 } == 10)
     }
 
-    @Test(arguments: [1, 2] as [UInt16], [1, 2] as [UInt16])
-    func `both protocol versions work together`(client: UInt16, service: UInt16) {
+    @Test(arguments: [1, 2, 3] as [UInt16], [1, 2, 3] as [UInt16])
+    func `all protocol versions work together`(client: UInt16, service: UInt16) {
         var pair = EnginePair(versions: (client, service))
         let status = RemoteCall(statusBy: .zero + .seconds(1))
         pair.client.submit(status)

@@ -95,6 +95,7 @@ struct EnginePair {
     var closed: [Int] = []
     /// The commands and queries that the service has passed on.
     var work: [ServiceWork] = []
+    var cancelled: [ServiceWork.RequestID] = []
 
     init(
         client options: RaftClientOptions = .init(), service limits: ClientServiceOptions = .init(),
@@ -151,6 +152,7 @@ struct EnginePair {
                 service.finish(session.ticket, .session(SessionID(now.nanoseconds)))
             }
             if !next.tickets.isEmpty || !next.queries.isEmpty { work.append(next) }
+            cancelled += next.cancelled
             for action in service.flush(at: now) {
                 switch action {
                 case .send(let id, let bytes):

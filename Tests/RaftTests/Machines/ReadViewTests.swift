@@ -203,6 +203,20 @@ struct ReadViewTests {
         }
     }
 
+    @Test func `a remote query that its caller cancels is interrupted`() async throws {
+        defer { blocker.release() }
+        let member = try await ViewedMember()
+        let slow = RaftQuery("slow", viewOf: ViewedRows.self) { view, _ in view.rows(after: blocker)
+        }
+        try await member.serve([slow]) { client in
+            let answer = Task { try await client.query(slow) }
+            try await blocker.waitForEntries()
+            answer.cancel()
+            try await waitUntil { member.counts.openViews == 0 }
+            #expect(try await client.propose(2).output == 2)
+        }
+    }
+
     @Test func `a remote query that can throw needs no argument`() async throws {
         let member = try await ViewedMember()
         let rows = RaftQuery("rows") { (state: ViewedMember.Machine) in try state.machine.rows }

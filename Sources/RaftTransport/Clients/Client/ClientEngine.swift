@@ -44,6 +44,10 @@ package struct ClientEngine {
     private var cluster: ClusterID?
     /// True if the client moves to another member once its requests are answered.
     private var isLeaving = false
+    /// Since when the connected member has reported that it knows no leader.
+    private var leaderlessSince: MonotonicTime?
+    /// Since when the connected member has sent requests away, without a successful one in between.
+    private var unavailableSince: MonotonicTime?
     /// When the response timeout began: at the start of connecting, at the last bytes received, or when a request was
     /// sent while none awaited a response.
     private var waitingSince = MonotonicTime.zero
@@ -122,7 +126,9 @@ package struct ClientEngine {
             reset()
         }
         if let end = pausedUntil, end <= now { pausedUntil = nil }
-        if pausedUntil == nil, !isLeaving, requests.hasCalls { proceed(at: now) }
+        // A slow query delays leaving. Other calls must not wait for it, so this member gets them meanwhile.
+        let maySend: Bool = !isLeaving || requests.awaitsRunningQuery
+        if pausedUntil == nil, maySend, requests.hasCalls { proceed(at: now) }
         defer { actions = [] }
         return actions
     }
@@ -199,6 +205,7 @@ package struct ClientEngine {
         stream = nil
         input = []
         isLeaving = false
+        (leaderlessSince, unavailableSince) = (nil, nil)
     }
 
     private mutating func backOff(_ cause: String, at now: MonotonicTime) {
@@ -272,6 +279,7 @@ package struct ClientEngine {
         case .members:
             let directory = try ServiceDirectory(from: &reader)
             if let member, addresses.update(directory, from: member) { isLeaving = true }
+            leaderlessSince = directory.leader == 0 ? leaderlessSince ?? now : nil
         case .session:
             let id = try reader.read(UInt64.self)
             try requests.opened(SessionID(try reader.read()), inResponseTo: id)
@@ -280,10 +288,29 @@ package struct ClientEngine {
             let index = LogIndex(try reader.read())
             let bytes = ByteReader(input, in: try reader.readCountedRange())
             try requests.succeeded(id, RemoteCall.Reply(bytes: bytes, index: index))
-            (backoffs, lastFailure) = (0, nil)
+            (backoffs, lastFailure, unavailableSince) = (0, nil, nil)
         case .failure: try readFailure(&reader, at: now)
+        case .running: return try readRunning(&reader, at: now)
         }
         return nil
+    }
+
+    /// Handles the report that a query is running. Like any bytes, it has restarted the response timeout.
+    private mutating func readRunning(_ reader: inout ByteReader, at now: MonotonicTime)
+        throws(DecodingFailure) -> Failure?
+    {
+        let id: UInt64 = try reader.read()
+        if try !requests.noteRunning(id), var open = stream.take() {
+            open.records.write(ClientWire.Request.cancel.rawValue)
+            open.records.write(id)
+            actions.append(.send(open.takeOutput()))
+            stream = open
+        }
+        // A member that is partitioned or stopping may finish the query, but it cannot serve the other calls.
+        guard let since = [leaderlessSince, unavailableSince].compactMap({ $0 }).min(),
+            since + responseTimeout <= now, requests.hasOtherCalls
+        else { return nil }
+        return Failure(message: "the member knows no leader, or is stopping")
     }
 
     private mutating func readWelcome(_ reader: inout ByteReader) throws(DecodingFailure)
@@ -322,6 +349,7 @@ package struct ClientEngine {
         switch failure {
         case .unavailable, .unknown:
             isLeaving = true
+            unavailableSince = unavailableSince ?? now
             backOff("\(address): \(message)", at: now)
         case .overloaded: backOff("\(address): \(message)", at: now)
         case .invalid, .tooLarge, .sessionEnded, .sessionEndedInDoubt, .outputLost, .unauthorized,

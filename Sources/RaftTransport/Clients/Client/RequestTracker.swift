@@ -36,6 +36,8 @@ struct RequestTracker {
     private var attempts = Queue<Attempt>()
     private var firstID: UInt64 = 1
     private var bytesInFlight = 0
+    /// The ids of the unanswered queries that the member has reported as running, and whose callers waited then.
+    private var runningQueries: Set<UInt64> = []
     private var session: ClientSession?
     private var isOpeningSession = false
     /// The number of commands and queries that have no result yet.
@@ -51,6 +53,9 @@ struct RequestTracker {
 
     var hasCalls: Bool { pendingCount > 0 }
     var awaitsResponse: Bool { !attempts.isEmpty }
+    var awaitsRunningQuery: Bool { !runningQueries.isEmpty }
+    /// True if there are calls besides the queries that the member is running.
+    var hasOtherCalls: Bool { pendingCount > runningQueries.count }
     /// The time at which to check for timed-out calls with `expire`.
     var deadline: MonotonicTime? { hasCalls ? nextExpiry : nil }
 
@@ -232,6 +237,15 @@ struct RequestTracker {
         session = ClientSession(id, window: 1024)
     }
 
+    /// Records that the member is running a query.
+    /// - Returns: False if the query's caller no longer waits.
+    mutating func noteRunning(_ id: UInt64) throws(DecodingFailure) -> Bool {
+        guard version >= 3, case .request(let request, _) = try attempt(id), request.call.isQuery
+        else { throw Self.unexpected(id) }
+        if request.isOpen { runningQueries.insert(id) } else { runningQueries.remove(id) }
+        return request.isOpen
+    }
+
     mutating func succeeded(_ attempt: UInt64, _ reply: RemoteCall.Reply) throws(DecodingFailure) {
         if let request = try take(attempt) { finish(request, .success(reply)) }
     }
@@ -273,6 +287,7 @@ struct RequestTracker {
             retryInDoubt(request)
         }
         attempts.removeAll()
+        runningQueries = []
         firstID = 1
         bytesInFlight = 0
         isOpeningSession = false
@@ -294,6 +309,7 @@ struct RequestTracker {
     private mutating func take(_ id: UInt64) throws(DecodingFailure) -> Request? {
         let attempt = try attempt(id)
         attempts[Int(id - firstID)] = .answered
+        if awaitsRunningQuery { runningQueries.remove(id) }
         while case .answered? = attempts.first {
             attempts.removeFirst(1)
             firstID += 1

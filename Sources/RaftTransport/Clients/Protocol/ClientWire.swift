@@ -10,12 +10,16 @@ package enum ClientWire {
         case openSession, command, query
         /// Asks for the cluster's status. It exists since protocol version 2.
         case status
+        /// Says that the client no longer waits for a running query. It exists since protocol version 3.
+        case cancel
     }
 
     /// The first byte of a record from a service.
     enum Response: UInt8 {
         case welcome = 1
         case refused, members, session, result, failure
+        /// Says that a query has started and not ended. It exists since protocol version 3.
+        case running
     }
 
     /// The reason in a `failure` record.
@@ -53,7 +57,7 @@ package enum ClientWire {
 
     static let magic: [UInt8] = Array("RAFTCLNT".utf8)
     /// The highest client protocol version. Both ends also support all earlier ones.
-    package static let version: UInt16 = 2
+    package static let version: UInt16 = 3
     /// The length of the hello that each end sends first: the magic, the protocol version and a 16-byte nonce.
     package static let helloLength = 26
     /// A sender starts a new frame when the current one has about this many bytes. No receiver may limit frames to less.

@@ -27,13 +27,17 @@ package struct QueryScheduler<Machine: StateMachine & ~Copyable> {
         package func run(
             on machine: borrowing Machine, at index: LogIndex, now: ClusterTime = .zero,
             hasTime: () -> Bool = { true },
-            watching: (_ query: Int, () -> ServiceReply) -> ServiceReply = { $1() }
+            watching: (_ query: Int, ServiceWork.Ticket, () -> ServiceReply) -> ServiceReply = {
+                $2()
+            }
         ) -> [ServiceReply] {
             var replies: [ServiceReply] = []
             var byteCount: Int = 0
             let context: ReadContext = ReadContext(appliedIndex: index, now: now)
             for query in queries where byteCount < byteLimit {
-                let reply: ServiceReply = watching(query.number) { query.read(machine, context) }
+                let reply: ServiceReply = watching(query.number, query.ticket) {
+                    query.read(machine, context)
+                }
                 if case .answer(let bytes, _) = reply { byteCount += bytes.count }
                 replies.append(reply)
                 if !hasTime() { break }
@@ -87,6 +91,9 @@ package struct QueryScheduler<Machine: StateMachine & ~Copyable> {
         names = table.names
         self.batchBytes = batchBytes
     }
+
+    /// True while the node has queries that are not answered.
+    var awaitsNode: Bool { views.awaitsNode || levels.contains { $0.isRunning } }
 
     /// Takes new queries, and returns the batches to run now. Pass each to `finish` afterwards.
     package mutating func schedule(

@@ -139,6 +139,12 @@ final class ServiceConnection {
         directory.write(to: &stream.records)
     }
 
+    func reportRunning(_ id: UInt64) {
+        stream.reserve(9)
+        stream.records.write(ClientWire.Response.running.rawValue)
+        stream.records.write(id)
+    }
+
     func answer(_ ticket: ServiceWork.Ticket, _ reply: ServiceReply) {
         switch reply {
         case .session(let id):

@@ -203,7 +203,9 @@ package struct ServiceEngine {
                     .failure(.unauthorized, "the client is not authorized to read the status"))
             }
             statusRequests.append(ticket)
-        case .authenticate, .status, nil:
+        case .cancel where connection.version >= 3:
+            work.cancelled.append(ServiceWork.RequestID(connection: connection.id, id: id))
+        case .authenticate, .status, .cancel, nil:
             throw DecodingFailure("a known request type", at: reader.position - 9)
         case .openSession:
             let lifetime = Interval(nanoseconds: try reader.read())
@@ -276,6 +278,17 @@ package struct ServiceEngine {
     }
 
     // MARK: Replies
+
+    /// Tells a client that its unanswered query is running.
+    mutating func reportRunning(_ request: ServiceWork.RequestID) {
+        guard let connection = connections[request.connection], connection.version >= 3 else {
+            return
+        }
+        connection.reportRunning(request.id)
+        schedule(connection)
+        // The client stays, so it must learn if this member loses its leader.
+        wantsStatus = true
+    }
 
     package mutating func finish(_ ticket: ServiceWork.Ticket, _ reply: ServiceReply) {
         guard let connection = recipient(of: ticket) else { return }

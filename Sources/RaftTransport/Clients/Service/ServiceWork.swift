@@ -4,6 +4,12 @@ package import Raft
 
 /// The requests of one event-loop iteration, which a driver passes to its node.
 package struct ServiceWork {
+    /// A request's connection, and the id that its client has given it.
+    package struct RequestID: Equatable, Sendable {
+        let connection: Int
+        let id: UInt64
+    }
+
     /// The identity of a request, with which its reply finds the client.
     package struct Ticket: Sendable {
         let connection: Int
@@ -16,6 +22,8 @@ package struct ServiceWork {
         var reservedBytes: Int = 0
         /// The machine version that a command needs.
         var requiredVersion: MachineVersion = .first
+
+        var request: RequestID { RequestID(connection: connection, id: id) }
     }
 
     package struct Query {
@@ -31,6 +39,8 @@ package struct ServiceWork {
     package var tickets: [Ticket] = []
     package var sessions: [(ticket: Ticket, lifetime: Interval)] = []
     package var queries: [Query] = []
+    /// The queries whose clients no longer wait. They must still be answered.
+    package var cancelled: [RequestID] = []
     /// True if the driver must pass the node's status to `update`.
     package var needsStatus = false
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Raft
+internal import SwiftRaftPlatform
 
 /// Holds a service's queries that run on read views.
 ///
@@ -13,6 +14,8 @@ struct ViewQueryQueue<Machine: StateMachine & ~Copyable> {
         let read: AnyRaftQuery<Machine>.ViewRead
         /// The number that identifies the query's name after a crash.
         let number: Int
+        /// Set by the thread that runs the query.
+        let hasBegun: Locked<Bool> = Locked(false)
     }
 
     private struct Started {
@@ -48,6 +51,14 @@ struct ViewQueryQueue<Machine: StateMachine & ~Copyable> {
     private var started: [Started] = []
     private var lastSerial: UInt64 = 0
     private var isAbandoned: Bool = false
+
+    var awaitsNode: Bool { !started.isEmpty }
+
+    /// The queries that have begun to run, and that are neither answered nor cancelled.
+    var running: [ServiceWork.RequestID] {
+        started.filter { $0.cancel != nil && $0.query.hasBegun.withLock { $0 } }.map(
+            \.query.ticket.request)
+    }
 
     mutating func add(_ query: Query, level: Int) {
         let id: Int = query.ticket.connection

@@ -24,6 +24,7 @@ final class ServiceDriver<Machine: StateMachine & ~Copyable>: TurnTaker, @unchec
     private let tls: TLSCredentials?
     private let demand: CertificateDemand
     private var queries: QueryScheduler<Machine>
+    private var progress: ProgressReporter = ProgressReporter()
     private let completions = Mailbox<Completion>()
     private let crashNotice: CrashNotice
     private var taken: [Completion] = []
@@ -99,12 +100,16 @@ final class ServiceDriver<Machine: StateMachine & ~Copyable>: TurnTaker, @unchec
         submit(engine.takeWork(at: now))
         if let culprit {
             queries.abandon(afterCrashOf: culprit, isBlamed: !hasAbandonedQueries, &engine)
+        } else {
+            progress.report(queries, to: &engine, at: now)
         }
         flush()
         if culprit != nil { crashNotice.markDelivered() }
         hasAbandonedQueries = culprit != nil
         queries.views.cancel { !engine.isOpen($0.connection) }
-        return Turn(deadline: engine.deadline?.nanoseconds)
+        let report: MonotonicTime? = hasAbandonedQueries ? nil : progress.deadline
+        let deadline: MonotonicTime? = engine.deadline.map { min($0, report ?? $0) } ?? report
+        return Turn(deadline: deadline?.nanoseconds)
     }
 
     private func accept(_ socket: Socket, from address: SocketAddress) {
@@ -138,15 +143,20 @@ final class ServiceDriver<Machine: StateMachine & ~Copyable>: TurnTaker, @unchec
             let tickets = work.tickets
             node.submit(checked: work.batch) { self.post(.commands(tickets, $0)) }
         }
+        for request in work.cancelled {
+            progress.forget(request)
+            queries.views.cancel { $0.request == request }
+        }
         for batch in queries.schedule(work.queries, &engine) {
-            node.read(batch.consistency) { [self] machine, context in
+            node.read(batch.consistency) {
+                [self, running = progress.machineQuery] machine, context in
                 let end: UInt64 = SystemClock.coarseNanoseconds() + 20_000_000
                 let replies: [ServiceReply] = batch.run(
                     on: machine, at: context.appliedIndex, now: node.queryContext(context).now
                 ) {
                     SystemClock.coarseNanoseconds() < end
-                } watching: {
-                    crashNotice.watching($0, $1)
+                } watching: { number, ticket, query in
+                    running.run(ticket) { crashNotice.watching(number, query) }
                 }
                 post(.answers(batch, node.isStateSound ? replies : batch.failing(.unavailable)))
             } failure: {
@@ -155,8 +165,11 @@ final class ServiceDriver<Machine: StateMachine & ~Copyable>: TurnTaker, @unchec
         }
         queries.views.start(engine) { query, serial in
             query.read.start(
-                node, query.consistency, { [self] in crashNotice.watching(query.number, $0) },
-                { [self] in post(.viewAnswer(serial: serial, $0)) })
+                node, query.consistency,
+                { [self] body in
+                    query.hasBegun.withLock { $0 = true }
+                    return crashNotice.watching(query.number, body)
+                }, { [self] in post(.viewAnswer(serial: serial, $0)) })
         }
     }
 
