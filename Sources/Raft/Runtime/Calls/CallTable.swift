@@ -21,6 +21,9 @@ struct CallTable<Caller> {
         count += 1
     }
 
+    /// Uses up the next id for a caller that does not wait here.
+    mutating func skipToken() { nextToken += 1 }
+
     @inline(__always)
     mutating func remove(_ token: UInt64) -> Caller? {
         guard let caller = callers.removeValue(forKey: token) else { return nil }

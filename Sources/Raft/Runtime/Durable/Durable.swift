@@ -208,7 +208,7 @@ extension RaftNode {
     /// Reads a value from a ``DurableStateMachine``, between two of its transactions.
     /// - Parameters:
     ///   - consistency: The consistency level of the read.
-    ///   - timeout: How long to wait for the read to start, as for any read.
+    ///   - timeout: How long to wait for the value. The call then throws, even if `body` is still running.
     ///   - body: Computes the value on the state machine's thread. It may block, but commands wait meanwhile.
     /// - Throws: ``ReadError``, or the error of `body`, which does not affect the member unless it reports damage.
     public func query<Store, Value: Sendable>(

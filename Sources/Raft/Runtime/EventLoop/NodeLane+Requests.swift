@@ -185,11 +185,14 @@ extension NodeLane where Machine: ~Copyable {
         guard patience.call?.begin(as: token) ?? true else { return }
         if let refusal = member.readRefusal { return reader.failure(refusal) }
         let reader: Reader =
-            isBlocking ? limit(reader, consistency, for: patience, at: now) : reader
+            isBlocking ? limit(reader, consistency, id: token, for: patience, at: now) : reader
         let admission = member.replica?.read(
             token, consistency, deadline: patience.deadline, at: now)
         switch admission {
-        case .readable: answer(reader)
+        case .readable:
+            // This read may still be cancelled or time out by its id, which must then not belong to another read.
+            if isBlocking || patience.call != nil { readers.waiting.skipToken() }
+            answer(reader, id: token)
         case .waits: readers.waiting.add(reader)
         case .overloaded, nil: reader.failure(.overloaded)
         }
@@ -197,12 +200,14 @@ extension NodeLane where Machine: ~Copyable {
 
     @inline(never)
     private func limit(
-        _ reader: Reader, _ consistency: ReadConsistency, for caller: Patience, at now: Moment
+        _ reader: Reader, _ consistency: ReadConsistency, id: UInt64, for caller: Patience,
+        at now: Moment
     ) -> Reader {
         let checksFiles: Bool = Machine._durable != nil && consistency == .linearizable
-        return BlockingDriver<Machine>.limit(
-            checksFiles ? BlockingDriver<Machine>.requiringReplay(reader) : reader, for: caller,
-            timeout: now.monotonic + member.configuration.options.readTimeout)
+        let checked: Reader = checksFiles ? BlockingDriver<Machine>.requiringReplay(reader) : reader
+        let deadline: MonotonicTime = now.monotonic + member.configuration.options.readTimeout
+        return blocking?.limits.limit(checked, id: id, for: caller, startDeadline: deadline)
+            ?? checked
     }
 
     /// Starts a read between two event-loop iterations. If it could overtake earlier requests or

@@ -108,7 +108,7 @@ extension NodeLane where Machine: ~Copyable {
     @inline(never)
     private func finishReads(of output: ReplicaOutput) {
         for token in output.readable {
-            if let reader = readers.waiting.remove(token) { answer(reader) }
+            if let reader = readers.waiting.remove(token) { answer(reader, id: token) }
         }
         for (token, reason) in output.unreadable { readers.waiting.remove(token)?.failure(reason) }
     }
@@ -140,8 +140,8 @@ extension NodeLane where Machine: ~Copyable {
 
     /// Serves a read whose consistency is confirmed. Queues it if it is incremental and unfinished,
     /// or if another incremental read is in progress.
-    func answer(_ reader: Reader) {
-        if isBlocking { return blocking?.add(reader) ?? () }
+    func answer(_ reader: Reader, id: UInt64) {
+        if isBlocking { return blocking?.add(reader, id: id) ?? () }
         if !readers.holdsState, reads(reader) { return }
         readers.enqueue(reader)
         member.replica?.holdReads()
@@ -353,6 +353,9 @@ extension NodeLane where Machine: ~Copyable {
         // Stop the state machine before the disk threads, so that it closes its files while the
         // data directory is still locked.
         blocking.abandon(because: .stopped)
+        // Its thread may be busy for a long time, and no more entries follow.
+        for watcher in observers.takeWatchers() { watcher.onStop() }
+        history.finish()
         blocking.thread.stop { self.loop.perform { self.stopDisk() } }
     }
 

@@ -295,12 +295,14 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
     @inline(never)
     private func finishBlockingTurn(at now: Moment) -> Turn {
         member.damage.inbox.removeAll()
+        blocking?.limits.expire(at: now.monotonic)
         blocking?.views.check(at: now.monotonic)
         blocking?.proceed(for: self, at: now)
         carryOut(at: now)
         turnTimes.add(monotonicTime - now.monotonic)
         var deadline: MonotonicTime? = member.nextDeadline(at: now)
         if let first = early.deadline { deadline = min(deadline ?? first, first) }
+        if let expiry = blocking?.limits.deadline { deadline = min(deadline ?? expiry, expiry) }
         if let check = blocking?.views.nextCheck { deadline = min(deadline ?? check, check) }
         return Turn(deadline: deadline?.nanoseconds)
     }

@@ -10,6 +10,7 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
 
     let thread: MachineThread<Machine>
     let views: ViewPool<Machine>
+    let limits: ReadLimits<Machine> = ReadLimits()
     /// The cluster time at the start of the latest job that serves reads. The state machine's thread reads it.
     let clusterTime: Locked<ClusterTime> = Locked(.zero)
     /// What the event loop knows of the state machine, as of the end of the last job on the state machine's thread.
@@ -50,30 +51,9 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
         }
     }
 
-    /// Wraps a read so that it does not start once it is cancelled or past its deadline.
-    ///
-    /// The replica checks for that only until it has confirmed the read's consistency. The read may then still have to
-    /// wait for the state machine's thread.
-    static func limit(_ reader: Node.Reader, for caller: Node.Patience, timeout: MonotonicTime)
-        -> Node.Reader
-    {
-        let hasStarted: Locked<Bool> = Locked(false)
-        return Node.Reader(
-            body: { machine, context in
-                if hasStarted.withLock({ exchange(&$0, with: true) }) {
-                    return reader.body(machine, context)
-                }
-                let now: MonotonicTime = MonotonicTime(
-                    nanoseconds: SystemClock.monotonicNanoseconds())
-                if let deadline = caller.deadline, now > deadline {
-                    reader.failure(.deadlineExceeded)
-                } else if now > timeout {
-                    reader.failure(.overloaded)
-                } else if caller.call?.isFinished != true {
-                    return reader.body(machine, context)
-                }
-                return true
-            }, failure: reader.failure)
+    func add(_ reader: Node.Reader, id: UInt64) {
+        limits.confirm(id)
+        readers.withLock { $0.append(reader) }
     }
 
     /// Wraps a linearizable read so that it stops the member if a durable state machine's files are ahead of the cluster.
@@ -91,8 +71,6 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
             }, failure: reader.failure)
     }
 
-    func add(_ reader: Node.Reader) { readers.withLock { $0.append(reader) } }
-
     /// Queues a watcher's first call, with the current state, ahead of the waiting reads.
     func show(to body: @escaping RaftNode<Machine>.ReadBody) {
         let first: Node.Reader = Node.Reader { machine, context in
@@ -104,13 +82,14 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
         hasRead = false
     }
 
-    /// Drops the queued entries, fails the queued reads and ignores the running job, because the
+    /// Drops the queued entries, fails the confirmed reads and ignores the running job, because the
     /// state machine is discarded or stops.
     func abandon(because error: ReadError) {
         (generation, isBusy, entries, historyStart, summary.stateHash) = (
             generation + 1, false, [], nil, nil
         )
         for reader in readers.withLock({ exchange(&$0, with: []) }) { reader.failure(error) }
+        limits.abandon(because: error)
         views.abandon(because: error)
     }
 

@@ -104,8 +104,8 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
     /// Call this method once. It returns when in-flight work has finished, the log is closed and
     /// the transport has stopped. Requests made before this call wait for it, regardless of their
     /// timeouts. A hung disk delays the return, because the data directory stays locked while a
-    /// write may still reach it. So does a busy event loop that you gave to a `TCPTransport`, because
-    /// that loop closes the port.
+    /// write may still reach it. So does a call of a blocking state machine that has not returned. A busy
+    /// event loop that you gave to a `TCPTransport` delays it too, because that loop closes the port.
     /// - Throws: The reason why the member failed to start or had to stop.
     public func run() async throws(RaftError) { try await run { _ in } }
 
