@@ -53,6 +53,15 @@ private struct SlowQuery {
         pair.exchange()
         return command
     }
+
+    /// Proposes and answers more commands than a connection may have in flight, and expects their results.
+    mutating func overtake() {
+        for _ in 0..<3 {
+            let commands = pair.propose(Array(repeating: 1, count: 700))
+            pair.answer(.success(Applied(output: 1, index: LogIndex(9))))
+            #expect(pair.client.takeFinished().count == 1 && commands.error == nil)
+        }
+    }
 }
 
 @Suite struct SlowQueryTests {
@@ -61,6 +70,23 @@ private struct SlowQuery {
         try slow.run { $0.wait(seconds: 15) }
         #expect(slow.attempts == 1 && slow.pair.client.takeFinished().count == 1)
         #expect(slow.call.error == nil)
+    }
+
+    @Test func `any number of commands pass a slow query`() throws {
+        var slow = SlowQuery()
+        try slow.run { slow in
+            slow.overtake()
+            slow.wait(seconds: 3)
+        }
+        #expect(slow.attempts == 1 && slow.pair.client.takeFinished().count == 1)
+        #expect(slow.call.error == nil)
+    }
+
+    @Test func `a query that many commands have passed is repeated if its member goes silent`() {
+        var slow = SlowQuery()
+        slow.overtake()
+        slow.wait(seconds: 3)
+        #expect(slow.attempts == 2)
     }
 
     @Test func `a client leaves a member that does not start its query`() {

@@ -32,9 +32,12 @@ struct RequestTracker {
     private var unstamped = Queue<Request>()
     /// The requests that can be sent as they are: queries, and commands to retry.
     private var sendable = Queue<Request>()
-    /// The requests that were sent on the current connection, from the oldest unanswered one, whose id is `firstID`.
+    /// The requests that were sent on the current connection, from the oldest unanswered one that is not in
+    /// `overtakenQueries`. Its id is `firstID`.
     private var attempts = Queue<Attempt>()
     private var firstID: UInt64 = 1
+    /// The unanswered queries before `firstID`, by id.
+    private var overtakenQueries: [UInt64: Attempt] = [:]
     private var bytesInFlight = 0
     /// The ids of the unanswered queries that the member has reported as running, and whose callers waited then.
     private var runningQueries: Set<UInt64> = []
@@ -52,7 +55,7 @@ struct RequestTracker {
     init(_ options: RaftClientOptions) { self.options = options }
 
     var hasCalls: Bool { pendingCount > 0 }
-    var awaitsResponse: Bool { !attempts.isEmpty }
+    var awaitsResponse: Bool { !attempts.isEmpty || !overtakenQueries.isEmpty }
     var awaitsRunningQuery: Bool { !runningQueries.isEmpty }
     /// True if there are calls besides the queries that the member is running.
     var hasOtherCalls: Bool { pendingCount > runningQueries.count }
@@ -179,9 +182,9 @@ struct RequestTracker {
     }
 
     private func hasCapacity(for request: Request) -> Bool {
-        guard !attempts.isEmpty, request.isOpen else { return true }
+        guard awaitsResponse, request.isOpen else { return true }
         let byteCount = request.call.items[request.ordinal].range.count
-        return attempts.count < ClientWire.requestsInFlight
+        return attempts.count + overtakenQueries.count < ClientWire.requestsInFlight
             && bytesInFlight + byteCount <= ClientWire.bytesInFlight
     }
 
@@ -281,12 +284,16 @@ struct RequestTracker {
 
     /// Queues all unanswered requests for a retry on the next connection.
     mutating func connectionEnded() {
-        for case .request(let request, _) in attempts.elements where request.isOpen {
+        let overtaken: [Attempt] = overtakenQueries.keys.sorted().compactMap {
+            overtakenQueries[$0]
+        }
+        for case .request(let request, _) in overtaken + attempts.elements where request.isOpen {
             request.call.items[request.ordinal].isInFlight = false
             cover(.connectionEndedInDoubt)
             retryInDoubt(request)
         }
         attempts.removeAll()
+        overtakenQueries = [:]
         runningQueries = []
         firstID = 1
         bytesInFlight = 0
@@ -299,6 +306,7 @@ struct RequestTracker {
     }
 
     private func attempt(_ id: UInt64) throws(DecodingFailure) -> Attempt {
+        if id < firstID, let query = overtakenQueries[id] { return query }
         guard id >= firstID, id - firstID < UInt64(attempts.count) else {
             throw Self.unexpected(id)
         }
@@ -308,12 +316,13 @@ struct RequestTracker {
     /// Marks the sent request with this id as answered, and returns it if it still needs a result.
     private mutating func take(_ id: UInt64) throws(DecodingFailure) -> Request? {
         let attempt = try attempt(id)
-        attempts[Int(id - firstID)] = .answered
-        if awaitsRunningQuery { runningQueries.remove(id) }
-        while case .answered? = attempts.first {
-            attempts.removeFirst(1)
-            firstID += 1
+        if id < firstID {
+            overtakenQueries[id] = nil
+        } else {
+            attempts[Int(id - firstID)] = .answered
         }
+        if awaitsRunningQuery { runningQueries.remove(id) }
+        removeAnswered(upTo: id)
         switch attempt {
         case .answered: throw Self.unexpected(id)
         case .openSession:
@@ -324,6 +333,26 @@ struct RequestTracker {
             guard request.isOpen else { return nil }
             request.call.items[request.ordinal].isInFlight = false
             return request
+        }
+    }
+
+    /// Removes the answered requests at the start of `attempts`.
+    ///
+    /// Answered requests count against the limit on requests in flight until they are removed. So a slow query that
+    /// many of them have overtaken moves out of the way. Otherwise all calls would wait for it.
+    private mutating func removeAnswered(upTo answered: UInt64) {
+        while let first = attempts.first {
+            switch first {
+            case .answered: break
+            case .openSession: return
+            case .request(let request, _):
+                guard attempts.count > ClientWire.requestsInFlight / 2, firstID < answered,
+                    request.call.isQuery
+                else { return }
+                overtakenQueries[firstID] = first
+            }
+            attempts.removeFirst(1)
+            firstID += 1
         }
     }
 
