@@ -91,10 +91,32 @@ struct BusyMachineTests {
         member.node.stop()
         await #expect(throws: ReadError.stopped) { try await query.outcome }
         await #expect(throws: ReadError.stopped) { try await wait.outcome }
+        await #expect(throws: ReadError.stopped) {
+            try await member.node.waitFor { _ -> Int? in nil }
+        }
         #expect(try await commands.first(1).isEmpty)
         #expect(member.counts.viewsAtRelease == [])
         blocker.release()
         try await member.group.stop()
+    }
+
+    @Test func `cancelling a read just as it is refused leaves the next read alone`() async throws {
+        defer { blocker.release() }
+        let member = try await ViewedMember { $0.core.waitingReads = 1 }
+        _ = Task { try await member.node.query(.stale) { _ in blocker.block() } }
+        try await blocker.waitForEntries()
+        let (results, input) = AsyncStream.makeStream(of: ReadError?.self)
+        let (waiting, refused) = (PendingCall(), PendingCall())
+        member.node.start(waiting, .stale, nil, body: { _, _ in true }, onFailure: { _ in })
+        member.node.start(refused, .stale, nil, body: { _, _ in true }, onFailure: { _ in })
+        try await waitUntil { refused.isFinished }
+        member.node.cancel(waiting, isRead: true)
+        startRead(.stale, on: member, into: input)
+        // This request comes late from a thread that has cancelled the call before the refusal.
+        member.node.lane.request(.withdrawRead(refused))
+        _ = await member.node.status()
+        blocker.release()
+        #expect(await results.first { _ in true } == .some(nil))
     }
 
     @Test func `cancelling a running read leaves the next read alone`() async throws {

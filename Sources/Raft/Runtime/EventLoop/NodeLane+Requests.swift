@@ -59,6 +59,8 @@ extension NodeLane where Machine: ~Copyable {
             // to finish.
             if isHalfway { observers.deferStatus(body) } else { body(status(at: now)) }
         case .watch(let watcher):
+            // A member that closes applies no more entries, but it may wait long for its state machine's thread.
+            if isBlocking, member.isStopping, !member.isParticipating { return watcher.onStop() }
             observers.add(watcher)
             guard lifecycle.isLoaded, !isHalfway else { break }
             if let blocking { blocking.show(to: watcher.body) } else { look(watcher.body) }
@@ -183,18 +185,24 @@ extension NodeLane where Machine: ~Copyable {
     ) {
         let token: UInt64 = readers.waiting.nextToken
         guard patience.call?.begin(as: token) ?? true else { return }
-        if let refusal = member.readRefusal { return reader.failure(refusal) }
+        // A read that does not wait may still be cancelled or time out by its id, so no other read may get that id.
+        let keepsToken: Bool = isBlocking || patience.call != nil
+        if let refusal = member.readRefusal {
+            if keepsToken { readers.waiting.skipToken() }
+            return reader.failure(refusal)
+        }
         let reader: Reader =
             isBlocking ? limit(reader, consistency, id: token, for: patience, at: now) : reader
         let admission = member.replica?.read(
             token, consistency, deadline: patience.deadline, at: now)
         switch admission {
         case .readable:
-            // This read may still be cancelled or time out by its id, which must then not belong to another read.
-            if isBlocking || patience.call != nil { readers.waiting.skipToken() }
+            if keepsToken { readers.waiting.skipToken() }
             answer(reader, id: token)
         case .waits: readers.waiting.add(reader)
-        case .overloaded, nil: reader.failure(.overloaded)
+        case .overloaded, nil:
+            if keepsToken { readers.waiting.skipToken() }
+            reader.failure(.overloaded)
         }
     }
 
