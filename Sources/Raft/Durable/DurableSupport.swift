@@ -24,6 +24,12 @@ struct DurableLocation: Sendable {
 }
 
 extension RaftError {
+    /// Returns the error if a durable state machine or a query reports damaged files with it, and otherwise nil.
+    package static func damageReport(in error: any Error) -> RaftError? {
+        guard let report = error as? RaftError, report.code == .logDamaged else { return nil }
+        return report
+    }
+
     /// The error of a member that stops, because its state machine's files may hold commands that exist nowhere else.
     /// - Parameter finding: How the files disagree with the rest of the data directory.
     static func keepingFiles(at path: String, because finding: String) -> RaftError {
@@ -83,6 +89,8 @@ protocol DurableControl: AnyObject {
 
 extension StateMachine where Self: ~Copyable {
     /// Examines the error of a query, and starts a repair if a durable state machine reports damage with it.
+    ///
+    /// Call it only on the state machine's thread.
     /// - Returns: True if the member is at fault and not the caller, which should then ask another member.
     package func blamesMember(for error: any Error) -> Bool {
         guard let control = Self._durable?.control(self) else { return false }

@@ -13,7 +13,8 @@ public protocol ReadViewStateMachine: DurableStateMachine {
     /// Opens a view of the state as of the last commit. Later transactions must not appear in it.
     ///
     /// The node calls this method on the state machine's thread, between transactions. Commands wait meanwhile.
-    /// - Throws: If the view cannot be opened. Only the query fails, and a remote client tries another member.
+    /// - Throws: If the view cannot be opened. The query fails, and a remote client tries another member. The member
+    ///   goes on, unless the error reports damage.
     func makeReadView() throws -> ReadView
 
     /// Makes the query on a view end soon, because its result is no longer needed. The default implementation does nothing.
@@ -24,6 +25,8 @@ public protocol ReadViewStateMachine: DurableStateMachine {
     static func interrupt(_ view: ReadView)
 
     /// The maximum number of open views, and of threads that run queries. Further queries wait. The default is 8.
+    ///
+    /// The value is clamped to between 1 and 256.
     static var maximumReadViews: Int { get }
 }
 
@@ -34,4 +37,7 @@ extension ReadViewStateMachine {
 
     /// By default, 8 queries run at a time.
     public static var maximumReadViews: Int { 8 }
+
+    /// The value of `maximumReadViews`, clamped to its range.
+    package static var readViewLimit: Int { min(max(1, maximumReadViews), 256) }
 }

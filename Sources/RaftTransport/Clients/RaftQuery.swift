@@ -46,6 +46,7 @@ public final class RaftQuery<
     ///   - body: Computes the answer from the state, the argument and the cluster time. If the query needs no
     ///     argument, give that parameter the type ``NoQueryArgument``.
     /// - Throws: Nothing. The client gets an error of `body` as ``RaftClientError/Code/invalidRequest``, with its description.
+    ///   If a durable state machine reports damage with the error, the client asks another member instead.
     public convenience init(
         _ name: String,
         withContext body:
@@ -111,6 +112,7 @@ public final class RaftQuery<
     ///   - name: The name that identifies the query on the wire.
     ///   - body: Computes the answer from the state.
     /// - Throws: Nothing. The client gets an error of `body` as ``RaftClientError/Code/invalidRequest``, with its description.
+    ///   If a durable state machine reports damage with the error, the client asks another member instead.
     @_disfavoredOverload
     public convenience init(
         _ name: String, throwing body: @escaping @Sendable (borrowing Machine) throws -> Answer

@@ -121,6 +121,8 @@ struct ViewedMember: Sendable {
         }
         node = try group.start()
         _ = try await node.propose(1)
+        // A member's first start opens and releases one more instance, to write the header.
+        probe.withLock { $0.viewsAtRelease = [] }
     }
 
     /// Runs `body` with a client of a service that offers the queries.

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import SwiftRaftPlatform
+
 /// Runs a ``DurableStateMachine`` wherever a ``StateMachine`` is expected, as in `RaftNode<Durable<Database>>`.
 ///
 /// Use only ``machine``. The library calls everything else. Outside a node with a ``POSIXFileSystem``, each
@@ -20,6 +22,9 @@ public final class Durable<Machine: DurableStateMachine>: StateMachine {
     private var snapshot: (nextPart: SnapshotParts, header: ExecutionCount?)?
     /// The pool that may have read views of the state machine. They are closed before it is released.
     var views: ViewPool<Durable>?
+    /// The damage that a query has found in a read view. The query's thread sets it. It belongs to this instance, so a
+    /// late report cannot fail the instance that replaces this one.
+    let viewDamage: Locked<RaftError?> = Locked(nil)
 
     /// The wrapped state machine, for reading.
     /// - Throws: If the state machine has failed.
@@ -35,6 +40,11 @@ public final class Durable<Machine: DurableStateMachine>: StateMachine {
     deinit {
         views?.close()
         snapshot = nil
+    }
+
+    /// Fails the state machine if a query has found damage in a read view. Call it on the state machine's thread.
+    func checkViewDamage() {
+        if let report = viewDamage.withLock({ $0 }) { store.checkForDamage(report) }
     }
 
     /// Creates the initial state in a temporary directory.

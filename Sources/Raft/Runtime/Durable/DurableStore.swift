@@ -125,7 +125,7 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
     }
 
     func checkForDamage(_ error: any Error) {
-        guard let report = error as? RaftError, report.code == .logDamaged else { return }
+        guard let report = RaftError.damageReport(in: error) else { return }
         // Files that have not been compared with the log yet may hold more than it does, so they cannot be given up.
         guard machine != nil, replayEnd == nil else {
             return refuseFiles("are damaged (\(report))")

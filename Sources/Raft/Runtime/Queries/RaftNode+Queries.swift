@@ -13,8 +13,8 @@ extension RaftNode {
     ///   - timeout: How long to wait for the value, or `nil` for no limit of your own. ``ReplicaOptions/readTimeout``
     ///     limits only the waits before `body` starts.
     ///   - body: Computes the value on a thread that may block. It must not keep the view.
-    /// - Throws: ``ReadError``, or the error of `body` or of ``ReadViewStateMachine/makeReadView()``. Neither stops
-    ///   the member.
+    /// - Throws: ``ReadError``, or the error of `body` or of ``ReadViewStateMachine/makeReadView()``. Neither affects
+    ///   the member unless it reports damage.
     public func query<Store: ReadViewStateMachine, Value: Sendable>(
         _ consistency: ReadConsistency = .linearizable, timeout: Duration? = nil,
         view body: @escaping @Sendable (Store.ReadView, ReadContext) throws -> Value
@@ -29,7 +29,7 @@ extension RaftNode {
     ///   - consistency: The consistency level of the read.
     ///   - timeout: How long to wait, as for any read.
     ///   - body: Computes the value on the state machine's thread. It may block, but commands wait meanwhile.
-    /// - Throws: ``ReadError``, or the error of `body`, which does not stop the member.
+    /// - Throws: ``ReadError``, or the error of `body`, which does not affect the member unless it reports damage.
     @_disfavoredOverload
     public func query<Store, Value: Sendable>(
         _ consistency: ReadConsistency = .linearizable, timeout: Duration? = nil,
@@ -40,6 +40,7 @@ extension RaftNode {
                 let result: Result<Value, any Error> = Result {
                     try body(durable.machine, queryContext(context))
                 }
+                if case .failure(let error) = result { _ = durable.blamesMember(for: error) }
                 if call.finish() {
                     completion(isStateSound ? result : .failure(ReadError.unavailable))
                 }
@@ -53,7 +54,7 @@ extension RaftNode {
     /// Starts a query on a read view, calls `completion` once on any thread, and returns a closure that cancels it.
     package func startQuery<Store: ReadViewStateMachine, Value: Sendable>(
         _ consistency: ReadConsistency,
-        view body: @escaping @Sendable (Store.ReadView, ReadContext) -> Value,
+        view body: @escaping @Sendable (Store.ReadView, ReadContext) throws -> Value,
         completion: @escaping @Sendable (Result<Value, any Error>) -> Void
     ) -> @Sendable () -> Void where Machine == Durable<Store> {
         let call: PendingCall = PendingCall()
@@ -73,16 +74,25 @@ extension RaftNode {
             call: call, deadline: timeout.map { lane.deadline(in: Interval($0)) }
         ) { [self] durable, applied in
             let context: ReadContext = queryContext(applied)
+            let damage: Locked<RaftError?> = durable.viewDamage
+            durable.checkViewDamage()
             do {
                 let view: Store.ReadView = try durable.machine.makeReadView()
                 return OpenView.Uses {
                     let result: Result<Value, any Error> = Result { try body(view, context) }
-                    return { finish(result) }
+                    guard case .failure(let error) = result,
+                        let report = RaftError.damageReport(in: error)
+                    else { return { finish(result) } }
+                    damage.withLock { $0 = report }
+                    self.requestViewDamageCheck(of: Store.self)
+                    return { finish(.failure(ReadError.unavailable)) }
                 } interrupt: {
                     Store.interrupt(view)
                 }
             } catch {
-                finish(.failure(error))
+                let failure: any Error =
+                    durable.blamesMember(for: error) ? ReadError.unavailable : error
+                finish(.failure(failure))
                 return nil
             }
         } fail: {
@@ -93,10 +103,22 @@ extension RaftNode {
                 preconditionFailure("a durable state machine has a thread of its own")
             }
             durable.views = views
-            views.admit(query, viewLimit: Store.maximumReadViews, on: durable, context, for: lane)
+            views.admit(query, viewLimit: Store.readViewLimit, on: durable, context, for: lane)
             return true
         } onFailure: {
             completion(.failure($0))
+        }
+    }
+
+    /// Makes the state machine's thread handle the damage that a query has found in a read view.
+    ///
+    /// If this read is refused, the next query on a view handles the damage.
+    private func requestViewDamageCheck<Store: ReadViewStateMachine>(of _: Store.Type)
+    where Machine == Durable<Store> {
+        start(PendingCall(), .stale, nil) { durable, _ in
+            durable.checkViewDamage()
+            return true
+        } onFailure: { _ in
         }
     }
 

@@ -61,7 +61,7 @@ final class ViewPool<Machine: StateMachine & ~Copyable>: Sendable {
 
     // MARK: The state machine's thread
 
-    /// Starts a query, or queues it until a view is free. Call it from a read.
+    /// Starts a query, or queues it until a view is free. Call it from a read, with a positive `viewLimit`.
     func admit(
         _ query: Query, viewLimit: Int, on machine: borrowing Machine, _ context: ReadContext,
         for node: NodeLane<Machine>
@@ -69,7 +69,7 @@ final class ViewPool<Machine: StateMachine & ~Copyable>: Sendable {
         let entry: Entry = Entry(query: query, startDeadline: node.deadline(in: startTimeout))
         let (isAdmitted, needsWake): (Bool, Bool) = state.withLock { state in
             guard state.waiting.count < waitingLimit else { return (false, false) }
-            state.viewLimit = max(1, viewLimit)
+            state.viewLimit = viewLimit
             state.waiting.append(entry)
             let due: MonotonicTime = min(entry.startDeadline, query.deadline ?? entry.startDeadline)
             return (true, state.check(by: due))
