@@ -121,6 +121,27 @@ import Testing
         try await running.stop()
     }
 
+    @Test(arguments: ["wal", "snapshots"])
+    func `a start deletes retained files that have outlasted the last hold`(folder: String)
+        async throws
+    {
+        try await compact()
+        _ = try await hold("merge", needsState: true)
+        try await compact()
+        try await running.stop()
+        // The hold was released, and a power failure has undone the deletion of the retained files in one folder.
+        let disk = POSIXFileSystem(directory: "/")
+        let deleted = try (files(".kept") + files(".index")).filter {
+            !$0.hasPrefix("\(group.directory.path)/1/\(folder)/")
+        }
+        for path in try deleted + files("holds") { try disk.remove(String(path.dropFirst())) }
+        #expect(try !files(".kept").isEmpty)
+        running = try await group.start(group.peers[0])
+        try await waitForStatus { $0.deletedIndex > .zero }
+        #expect(try files(".kept").isEmpty)
+        try await running.stop()
+    }
+
     @Test(arguments: [".kept", ".index", "holds"])
     func `a damaged retained file costs only the receiver`(ending: String) async throws {
         let index = try await hold("tape")

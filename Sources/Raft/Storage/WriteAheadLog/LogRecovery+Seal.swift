@@ -77,7 +77,14 @@ extension LogRecovery {
 
     private mutating func removeLeftovers() throws(FileError) {
         let leftovers = [Storage.nextPath, Storage.sparePath]
-        for name in try fileSystem.list(Storage.logDirectory) {
+        let names: [String] = try fileSystem.list(Storage.logDirectory)
+        // After the last log hold is released, a power failure can undo the deletion of a retained file but not that of
+        // `wal/holds`. The member must then review its retained files, or they would stay until the next hold.
+        let segments: [UInt64] = RetentionFiles.numbers(
+            among: names, of: RetentionFiles.segmentPath)
+        let snapshots: [LogIndex] = try RetentionFiles.snapshots(in: fileSystem)
+        if !segments.isEmpty || !snapshots.isEmpty { hasHolds = true }
+        for name in names {
             let path = "\(Storage.logDirectory)/\(name)"
             if path == RetentionFiles.holdsPath { hasHolds = true }
             if leftovers.contains(path) { try fileSystem.remove(path) }

@@ -39,7 +39,8 @@ package struct RecoveredLog: Sendable {
     var repairSources: [Peer] = []
     /// The free disk space after the recovery; 0 if it is unknown.
     var freeBytes: Int = 0
-    /// Whether the directory has a ``HoldsFile``, which lists the claims of log shipping receivers on the log.
+    /// Whether the directory has a ``HoldsFile``, which lists the claims of log shipping receivers on the log, or
+    /// a segment or snapshot that was retained for such a claim.
     var hasHolds: Bool = false
     /// For how long the member may have promised, before this start, to honor a leader's lease. See ``PromiseFile``.
     var promise: Interval = .seconds(0)
