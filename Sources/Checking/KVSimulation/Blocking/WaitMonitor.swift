@@ -161,10 +161,11 @@ final class WaitMonitor {
     private func count(for record: Record, in store: borrowing KVStore, isWhole: Bool) {
         for (position, target) in record.wait.targets.enumerated() {
             let count = target.available { store.query($0, $1) }
+            // The server proposes a pop for this element even if the store has failed.
+            if count > 0 { record.evidence.hasSeenElement = true }
             // A store that could not read a value is about to be replaced.
             guard !store.hasFailed else { return }
             if isWhole || record.start == nil { record.available[position] = count }
-            if count > 0 { record.evidence.hasSeenElement = true }
             record.most[position] = max(record.most[position], count)
             record.least[position] = min(record.least[position], count)
         }
