@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVClient
+import RESP
 import Raft
 import SwiftRaftJSON
 import SwiftRaftNumerics

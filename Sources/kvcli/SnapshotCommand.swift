@@ -2,6 +2,7 @@
 
 import Raft
 import SwiftRaftJSON
+import SwiftRaftPlatform
 
 /// `kvcli snapshot …`: backups.
 enum SnapshotCommand: Equatable {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVClient
+import RESP
 
 /// `kvcli snapshot save`: has one member write its data down, and takes the file away part by part.
 struct SnapshotSaver {

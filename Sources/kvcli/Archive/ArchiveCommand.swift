@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVArchive
+import SwiftRaftAdmin
 import SwiftRaftObjectStore
 import SwiftRaftPlatform
 

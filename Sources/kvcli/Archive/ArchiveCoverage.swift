@@ -2,6 +2,7 @@
 
 import KVArchive
 import SwiftRaftJSON
+import SwiftRaftPlatform
 
 /// The times that a history can restore, as `list`, `verify` and `prune` show them.
 struct ArchiveCoverage {

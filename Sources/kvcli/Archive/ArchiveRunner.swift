@@ -3,6 +3,7 @@
 import KVArchive
 import KVShipping
 import Raft
+import SwiftRaftAdmin
 import SwiftRaftJSON
 import SwiftRaftObjectStore
 import SwiftRaftPlatform

@@ -3,6 +3,7 @@
 import KVArchive
 import Raft
 import SwiftRaftJSON
+import SwiftRaftPlatform
 
 /// A verified backup of either kind, which holds all data of its cluster.
 enum BackupFile {

@@ -2,6 +2,7 @@
 
 import RESP
 import SwiftRaftJSON
+import SwiftRaftPlatform
 
 /// The reply to `KV.REGION STATUS`, as kvcli prints it.
 struct RegionStatusText {

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import KVGateway
 internal import RESP
 internal import Raft
+internal import RaftSimulation
 
 /// Compares the messages and keyspace notifications of a cluster with those of the reference store.
 final class EventComparison {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import KVGateway
 internal import KVRouting
 internal import KVStateMachine
 internal import Raft

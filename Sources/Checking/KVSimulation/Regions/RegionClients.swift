@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import KVGateway
 internal import KVShipping
+internal import KVStateMachine
 internal import RESP
 internal import Raft
 internal import RaftSimulation

@@ -2,6 +2,7 @@
 
 import KVControl
 import KVGateway
+import KVStateMachine
 import Raft
 import RaftSimulation
 

@@ -3,6 +3,7 @@
 internal import KVGateway
 internal import KVRouting
 internal import KVStateMachine
+internal import Raft
 
 /// Collects the figures of all groups' transactions for `KV.GROUP STATUS`. It owns nothing.
 enum TransactionSurvey {

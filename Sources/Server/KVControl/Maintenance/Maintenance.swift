@@ -2,6 +2,7 @@
 
 internal import KVGateway
 internal import KVStateMachine
+internal import RESP
 package import Raft
 
 /// Tells operators and orchestrators whether a node may stop, and whether this node has fully returned after its start.

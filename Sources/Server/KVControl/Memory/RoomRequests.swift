@@ -3,6 +3,7 @@
 internal import KVGateway
 internal import KVRouting
 internal import KVStateMachine
+internal import Raft
 
 /// Asks the ``NodeEvictor`` to make room for one replica's writes, and decides how long they wait for it.
 final class RoomRequests: SharedEviction {

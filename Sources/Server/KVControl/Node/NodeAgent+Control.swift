@@ -2,6 +2,7 @@
 
 internal import KVGateway
 internal import KVShipping
+internal import KVStateMachine
 internal import Raft
 
 extension NodeAgent: NodeControl {

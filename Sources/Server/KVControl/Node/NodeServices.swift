@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import KVRouting
+internal import KVStateMachine
 package import Raft
 
 /// What the data directory of a new replica starts with. A member's address is the id of its node.

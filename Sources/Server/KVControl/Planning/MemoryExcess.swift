@@ -2,6 +2,7 @@
 
 internal import KVGateway
 internal import KVStateMachine
+internal import Raft
 
 /// The nodes that an operator's plan would fill beyond their `--max-memory`, or that get more data while it is unknown.
 struct MemoryExcess {

@@ -3,6 +3,7 @@
 internal import KVGateway
 internal import KVRouting
 internal import KVShipping
+internal import KVStateMachine
 
 /// Keeps the ``Successor`` in a former primary's ``MemberView`` current, and tells the clients when there is a new one.
 final class ClientRedirector {

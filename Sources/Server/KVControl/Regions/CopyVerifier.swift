@@ -2,6 +2,7 @@
 
 internal import KVGateway
 internal import KVShipping
+internal import KVStateMachine
 internal import Raft
 
 /// Compares a standby's store with the hashes that its source reports, whenever it stands at the index of one.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import KVGateway
+internal import KVShipping
 internal import KVStateMachine
 
 /// What one node can do for a change of roles. The names are part of the protocol between nodes.

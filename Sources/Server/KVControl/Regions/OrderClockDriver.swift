@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import KVGateway
+internal import KVStateMachine
 
 /// Keeps an ``OrderClock`` running while it is ahead of the cluster time.
 struct OrderClockDriver {

@@ -4,6 +4,7 @@ internal import KVGateway
 internal import KVRouting
 internal import KVShipping
 internal import KVStateMachine
+internal import Raft
 
 /// Sends one request at a time to another cluster, and pauses after a failure.
 final class SourceClient {

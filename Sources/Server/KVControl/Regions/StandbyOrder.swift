@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import KVGateway
+internal import KVShipping
 internal import KVStateMachine
 internal import Raft
 

@@ -3,6 +3,7 @@
 internal import KVGateway
 internal import KVRouting
 internal import KVStateMachine
+internal import Raft
 
 /// Sends a replica's replies to its links, and withholds them while the group has the barrier of a backup.
 struct ReplyGate {

@@ -2,6 +2,7 @@
 
 package import KVControl
 internal import KVGateway
+internal import KVStateMachine
 internal import Raft
 internal import SwiftRaftHTTP
 internal import SwiftRaftJSON

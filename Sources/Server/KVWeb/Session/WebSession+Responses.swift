@@ -2,6 +2,7 @@
 
 internal import RESP
 internal import SwiftRaftHTTP
+internal import SwiftRaftJSON
 
 /// The header fields of a response, in order.
 typealias HeaderFields = [(name: String, value: String)]

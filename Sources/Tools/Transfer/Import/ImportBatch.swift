@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import SwiftRaftAdmin
+
 /// Commands that an import sends as one transaction, unless they exceed the limits of a transaction across groups.
 struct ImportBatch {
     struct Entry {

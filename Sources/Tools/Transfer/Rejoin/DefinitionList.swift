@@ -2,6 +2,7 @@
 
 internal import KVStateMachine
 internal import Raft
+internal import SwiftRaftAdmin
 
 /// The users, function libraries and indexes of a cluster, each as one line of text.
 struct DefinitionList {

@@ -3,6 +3,7 @@
 internal import KVShipping
 internal import KVStateMachine
 internal import Raft
+internal import SwiftRaftAdmin
 internal import SwiftRaftPlatform
 
 /// The current states of both clusters, and how they got there from the fork: the last state that they shared.

@@ -4,6 +4,7 @@ internal import KVArchive
 internal import KVShipping
 internal import KVStateMachine
 internal import Raft
+internal import SwiftRaftAdmin
 
 /// A snapshot of one group and the log after it, in the files `snapshot` and `log`.
 struct GroupDownload {

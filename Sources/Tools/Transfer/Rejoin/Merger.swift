@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import RESP
+internal import SwiftRaftAdmin
 internal import SwiftRaftPlatform
 
 /// Writes units to the new primary. Each is one transaction, on the condition that its keys have the replayed revisions.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import KVStateMachine
+internal import SwiftRaftAdmin
 internal import SwiftRaftRDB
 
 /// Saves keys of a replayed cluster as RDB files.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import KVShipping
+internal import SwiftRaftAdmin
 internal import SwiftRaftPlatform
 
 /// Saves what an old primary has changed since its last shipped entry, and merges it into the new primary.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import KVStateMachine
+internal import SwiftRaftAdmin
 internal import SwiftRaftNumerics
 
 /// The replayed groups of one cluster, read as one keyspace.

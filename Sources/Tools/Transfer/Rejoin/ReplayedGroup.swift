@@ -3,6 +3,7 @@
 internal import KVArchive
 internal import KVStateMachine
 internal import Raft
+internal import SwiftRaftAdmin
 
 /// Replays the download of one group, and records its changes in a journal.
 final class ReplayedGroup {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import KVStateMachine
+internal import SwiftRaftAdmin
 internal import SwiftRaftPlatform
 
 /// Writes `report.txt`, with one line for each change, and `changes.rdb`.

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import SwiftRaftAdmin
+
 struct StoredKey: Hashable, Comparable, CustomStringConvertible {
     let database: UInt8
     let name: [UInt8]

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import KVGateway
 internal import KVStateMachine
 internal import RESP
 internal import Raft

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import KVGateway
 internal import KVStateMachine
 internal import RESP
 internal import Raft
+internal import RaftSimulation
 
 /// Writes large values with TTLs under a memory limit, and checks the evictions that the groups commit.
 ///

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import KVControl
+internal import KVGateway
 internal import KVRouting
 internal import RESP
 internal import Raft

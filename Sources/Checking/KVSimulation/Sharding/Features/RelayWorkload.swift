@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import KVGateway
 internal import RESP
+internal import Raft
 
 /// Publishes from scripts, whose groups pass the messages on to the directory. A subscriber gets each at most once, and none of a
 /// script that was refused.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVStateMachine
+import SwiftRaftAdmin
 import SwiftRaftNumerics
 
 /// Adds up the memory that an import needs on each node, and compares it with the cluster's limits.

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import SwiftRaftAdmin
+
 /// Reports the databases that a sharded cluster lacks before machine version 16.
 final class DatabaseFilter {
     private let databases: Range<Int>
