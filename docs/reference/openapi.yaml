@@ -933,8 +933,9 @@ components:
       description: The change is stored on a majority of members.
     Error:
       description: >-
-        The request failed: 400 invalid, 401 not authenticated, 403 not allowed, 413 too large,
-        422 Idempotency-Key reused, 503 unavailable or outcome unknown, 507 memory or disks full.
+        The request failed: 400 invalid, 401 not authenticated, 403 not allowed, 408 request
+        timeout, 413 too large, 421 unknown host name, 422 Idempotency-Key reused, 500 damaged value,
+        lost reply or internal error, 503 unavailable or outcome unknown, 507 memory or disks full.
       content: &error
         application/json:
           schema: {$ref: "#/components/schemas/Error"}
