@@ -40,6 +40,7 @@ _TYPES: dict[str, type | tuple[type, ...]] = {
     "release_seconds": int,
     "timeout": int,
     "cores": (int, float),
+    "elastic": bool,
     "timed": bool,
     "settings": list,
     "no_sharded_setting": str,
@@ -70,6 +71,8 @@ class Test:
     timeout: int = 1800
     #: The cores that the test keeps busy.
     cores: float = 1
+    #: True if the test only gets slower with fewer cores, so one free core is enough to start it.
+    elastic: bool = False
     #: True if the test measures time, and so must run alone.
     timed: bool = False
     settings: list[str] = field(default_factory=list)
@@ -87,6 +90,10 @@ class Test:
     expected_failure: dict[str, str] = field(default_factory=dict)
     #: The names of deleted tests that this one covers.
     replaces: list[str] = field(default_factory=list)
+
+    @property
+    def reserved_cores(self) -> float:
+        return min(self.cores, 1) if self.elastic else self.cores
 
     def belongs_to(self, tier: str) -> bool:
         if tier == SOAK:

@@ -24,25 +24,26 @@ def can_start(test: Test, running: Sequence[Test], cores: float) -> bool:
     in_use = {need for other in running for need in other.needs} & needs.EXCLUSIVE
     return (
         not any(other.timed for other in together)
-        and sum(other.cores for other in together) <= cores
+        and sum(other.reserved_cores for other in together) <= cores
         and in_use.isdisjoint(test.needs)
     )
 
 
 def in_order(jobs: Sequence[Job]) -> list[Job]:
-    """Long jobs start first, so that short ones fill the gaps at the end."""
-    return sorted(jobs, key=lambda job: (job.test.timed, -job.seconds))
+    """Long jobs start first, so that short and elastic ones fill the gaps at the end."""
+    return sorted(jobs, key=lambda job: (job.test.timed, job.test.elastic, -job.seconds))
 
 
 def estimate(jobs: Sequence[Job], cores: float) -> int:
-    """The seconds that the scheduler needs if each job takes its declared time."""
+    """The seconds that the scheduler needs if each job takes its declared time on its reserved cores."""
     waiting, now = in_order(jobs), 0
     running: list[tuple[int, Test]] = []
     while waiting or running:
         for job in list(waiting):
             if can_start(job.test, [test for _, test in running], cores):
                 waiting.remove(job)
-                running.append((now + job.seconds, job.test))
+                slowdown = job.test.cores / job.test.reserved_cores if cores else 1
+                running.append((now + round(job.seconds * slowdown), job.test))
         now = min(end for end, _ in running)
         running = [(end, test) for end, test in running if end > now]
     return now

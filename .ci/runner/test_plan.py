@@ -9,7 +9,7 @@ from typing import Any
 import plan
 from declarations import SETTINGS, Test, UsageError
 from results import classify
-from scheduler import can_start
+from scheduler import can_start, estimate
 from supervisor import TIMED_OUT
 
 
@@ -100,6 +100,12 @@ class PlanTests(unittest.TestCase):
         self.assertTrue(can_start(declared(), [declared(cores=0.5)] * 2, 2))
         self.assertFalse(can_start(declared(), [declared(cores=0.5)] * 3, 2))
         self.assertTrue(can_start(declared(cores=4), [], 2))
+
+    def test_an_elastic_test_uses_the_core_that_a_long_test_leaves_free(self) -> None:
+        tests = [declared("long", seconds=100), declared("seeds", seconds=40, cores=2)]
+        self.assertEqual(estimate(plan.jobs(tests, "nightly", 1, {}), 2), 140)
+        tests[1] = declared("seeds", seconds=40, cores=2, elastic=True)
+        self.assertEqual(estimate(plan.jobs(tests, "nightly", 1, {}), 2), 100)
 
     def test_a_timed_test_runs_alone(self) -> None:
         self.assertFalse(can_start(declared(timed=True), [declared()], 64))

@@ -10,6 +10,7 @@
 # release_seconds = 100
 # timeout = 3600
 # cores = 2
+# elastic = true
 # arguments.nightly = "--first {seed} --seeds 40"
 # arguments.release = "--first {seed} --seeds 100"
 # arguments.soak = "--first {seed} --seeds 200"

@@ -10,6 +10,7 @@
 # release_seconds = 45
 # timeout = 7200
 # cores = 2
+# elastic = true
 # mode = "sharded"
 # arguments.nightly = "--first {seed} --seeds 30"
 # arguments.release = "--first {seed} --seeds 60 --scale"

@@ -9,6 +9,7 @@
 # seconds = 135
 # timeout = 7200
 # cores = 2
+# elastic = true
 # mode = "unsharded"
 # arguments.nightly = "--first {seed} --seeds 100"
 # arguments.release = "--first {seed} --seeds 100"

@@ -10,6 +10,7 @@
 # release_seconds = 100
 # timeout = 7200
 # cores = 2
+# elastic = true
 # arguments.nightly = "--first {seed} --seeds 60"
 # arguments.release = "--first {seed} --seeds 150"
 # arguments.soak = "--first {seed} --seeds 200"
