@@ -14,7 +14,7 @@ does so with `exactly_once` of docs/concepts/retries.md.
 # cores = 0.5
 # settings = ["io-threads", "cold"]
 # arguments.change = "python"
-# no_sharded_setting = "the examples use Sentinel, which a sharded cluster lacks"
+# no_sharded_setting = "the examples use the client ports of an unsharded cluster"
 
 import re
 import subprocess
