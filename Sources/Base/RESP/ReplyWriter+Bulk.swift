@@ -51,6 +51,15 @@ extension ReplyWriter {
         unsafe bytes.withUnsafeBytes { buffer in unsafe bulk(buffer, to: &out) }
     }
 
+    /// Appends the digits of a number as a bulk string.
+    package func bulk(decimal value: Int64, to out: inout [UInt8]) {
+        unsafe withUnsafeTemporaryAllocation(of: UInt8.self, capacity: DecimalInteger.longest) {
+            var digits: OutputSpan<UInt8> = unsafe OutputSpan(buffer: $0, initializedCount: 0)
+            DecimalInteger.append(value, to: &digits)
+            unsafe bulk(digits.span.bytes, to: &out)
+        }
+    }
+
     /// Appends what stands around a bulk string that somebody else sends.
     /// - Returns: Where in `out` the string belongs.
     public func bulk(ofCount count: Int, to out: inout [UInt8]) -> Int {

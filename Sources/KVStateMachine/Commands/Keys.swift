@@ -86,7 +86,9 @@ extension KeyCommands {
     fileprivate static func chargedCount(of keyspace: borrowing Keyspace) -> Int {
         let count: Int = keyspace.count
         let dueHashes: Int = keyspace.shards.expiringHashes.heap.count(dueAt: keyspace.now)
-        keyspace.charge(elements: keyspace.statistics.keys - count + dueHashes)
+        var stored: Int = 0
+        for shard in keyspace.shards.indices { stored += keyspace.shards[shard].table.count }
+        keyspace.charge(elements: stored - count + dueHashes)
         return count
     }
 

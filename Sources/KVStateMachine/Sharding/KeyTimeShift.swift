@@ -91,7 +91,7 @@ struct KeyTimeShift {
             let place: ExpiringFields.Place = fields.locate(name, &hints).place
             tree.changeSecondary {
                 ExpiringFields.put(
-                    name, field.value, deadline: shifted(deadline), at: place, in: $0, &hints)
+                    name, field.value, deadline: shifted(deadline), at: place, in: $0)
             }
         }
         return true

@@ -91,6 +91,14 @@ extension Elements {
 extension PackedTree {
     func put(_ name: ElementName, value: ByteView) { name.withView { _ = put($0, value) } }
 
+    /// Inserts an element whose name is known to be new.
+    func insert(new name: ElementName, _ value: ByteView) {
+        name.withView { name in
+            let key: ElementKey = ElementKey(inOrder: name)
+            key.withElement(.orderedIndex, value, for: self) { insert(new: $0, key) }
+        }
+    }
+
     /// Inserts an element at a known index, or replaces the one there if `oldBytes` gives its size.
     func write(
         _ name: ElementName, _ value: ByteView, at place: Int, replacing oldBytes: Int? = nil

@@ -84,7 +84,7 @@ extension PackedTree {
                     ).place
                     remove(at: place)
                 }
-                insert(element, at: elements.search(key).place)
+                insert(new: element, key)
             }
         }
         if let secondary, let slot {

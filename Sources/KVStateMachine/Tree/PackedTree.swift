@@ -89,6 +89,22 @@ extension PackedTree {
         insert(element, Extent(element, type), at: place)
     }
 
+    /// Inserts an element whose key is known to be new. That usually takes one descent instead of two.
+    /// - Parameter key: Like the element, it must not point into this collection.
+    func insert(new element: ByteView, _ key: ElementKey) {
+        // An undo record needs the index. With cold values, only the path of a search has been loaded.
+        guard !isRecorded, !allocator.isTiered else {
+            return insert(element, at: elements.search(key).place)
+        }
+        var copied: Int = 0
+        let its: Extent = Extent(element, type)
+        let more: [TreeNode] = changeRoot {
+            $0.insert(new: element, its, key, most: TreeNode.lonePageBytes, &copied)
+        }
+        if !more.isEmpty { addLevel(beside: more) }
+        finishChange(copied)
+    }
+
     /// Appends elements to a collection that no key has yet.
     /// - Parameter page: Elements that fit one page. They must not point into this collection.
     func append(page: ByteView) { insert(page, Extent(page: page, type), at: count) }

@@ -275,9 +275,12 @@ extension TreeNode {
     /// Inserts an element into the page, and splits the page if necessary.
     /// - Parameters:
     ///   - its: The element's extent.
+    ///   - known: The byte offset of `place`, if a search has found it.
     ///   - most: The size limit of the page in bytes. A page with a single element may exceed it.
     /// - Returns: The new pages that follow this one if it had to be split; otherwise none.
-    func insert(_ element: ByteView, _ its: Extent, at place: Int, most: Int) -> [TreeNode] {
+    func insert(
+        _ element: ByteView, _ its: Extent, at place: Int, offset known: Int? = nil, most: Int
+    ) -> [TreeNode] {
         if used + element.count > most, extent.count > 0 {
             guard place < extent.count else {
                 fit()
@@ -293,7 +296,7 @@ extension TreeNode {
             if place <= extent.count { return insert(element, its, at: place, most: most) + [next] }
             return [next] + next.insert(element, its, at: place - extent.count, most: most)
         }
-        let offset = place == extent.count ? used : offset(ofElement: place)
+        let offset = known ?? (place == extent.count ? used : offset(ofElement: place))
         splice(offset..<offset, element)
         extent = extent.adding(its, at: place) ?? Extent(page: page, type)
         return []

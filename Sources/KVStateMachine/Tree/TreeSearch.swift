@@ -22,6 +22,27 @@ extension TreeNode {
         return unsafe next._withUnsafeGuaranteedRef { $0.page }
     }
 
+    /// Inserts an element whose key is new. This node must not be shared.
+    /// - Parameter most: The size limit in bytes if this node is a page.
+    /// - Returns: The new siblings that follow this node if it had to be split; otherwise none.
+    func insert(
+        new element: ByteView, _ its: Extent, _ key: ElementKey, most: Int, _ copied: inout Int
+    ) -> [TreeNode] {
+        assert(WorkProbe.note(bytes: 8))
+        guard !isPage else {
+            let (place, offset): (Int, Int) = page.search(key, type)
+            return insert(element, its, at: place, offset: offset, most: most)
+        }
+        let index: Int = branch(before: key).index
+        branches[index].contents.prefetch()
+        let more: [TreeNode] = change(index, &copied) { below, copied in
+            below.insert(new: element, its, key, most: below.type.layout.pageBytes, &copied)
+        }
+        guard more.isEmpty else { return insert(more, behind: index) }
+        sumUp(to: extent + its)
+        return more
+    }
+
     /// Removes an element that exists, unless it is the first of its page. This node must not be shared.
     /// - Returns: The extent of the removed element.
     func removeInner(_ key: ElementKey, _ copied: inout Int) -> Extent? {
@@ -46,16 +67,23 @@ extension TreeNode {
     @inline(__always)
     func branch(holding place: Int) -> (index: Int, start: Int, bytes: Int) {
         let branches = branches
-        // Check the last child first, because lists grow and shrink at their ends.
-        let last = branches[branches.count - 1].extent
-        if place >= extent.count - last.count {
-            return (branches.count - 1, extent.count - last.count, extent.bytes - last.bytes)
+        // Start at the nearer end. That is also where lists grow and shrink.
+        guard place < extent.count &>> 1 else {
+            var (index, start, bytes): (Int, Int, Int) = (
+                branches.count, extent.count, extent.bytes
+            )
+            repeat {
+                index &-= 1
+                start &-= branches[index].extent.count
+                bytes &-= branches[index].extent.bytes
+            } while place < start
+            return (index, start, bytes)
         }
-        var (index, start, bytes) = (0, 0, 0)
-        while place >= start + branches[index].extent.count {
-            start += branches[index].extent.count
-            bytes += branches[index].extent.bytes
-            index += 1
+        var (index, start, bytes): (Int, Int, Int) = (0, 0, 0)
+        while place >= start &+ branches[index].extent.count {
+            start &+= branches[index].extent.count
+            bytes &+= branches[index].extent.bytes
+            index &+= 1
         }
         return (index, start, bytes)
     }
@@ -79,9 +107,9 @@ extension TreeNode {
     func branch(before key: ElementKey) -> (index: Int, start: Int) {
         let branches = branches
         var (index, start) = (0, 0)
-        while index + 1 < branches.count, branches[index + 1].word < key.word {
-            start += branches[index].extent.count
-            index += 1
+        while index &+ 1 < branches.count, branches[index &+ 1].word < key.word {
+            start &+= branches[index].extent.count
+            index &+= 1
         }
         guard index + 1 < branches.count, branches[index + 1].word == key.word else {
             return (index, start)

@@ -31,6 +31,13 @@ import Testing
         #expect(first.call("COMMANDLOG LEN slow", "SLOWLOG RESET", "SLOWLOG LEN") == ":2|+OK|:0")
     }
 
+    @Test func `shows TIME, whose words are not kept`() {
+        let client = harness.connect()
+        #expect(client.call("CONFIG SET slowlog-log-slower-than 0") == "+OK")
+        _ = client.call("time")
+        #expect(client.call("SLOWLOG GET 1").contains("|*1|$4|TIME|"))
+    }
+
     @Test func `shortens long commands`() {
         let client = harness.connect()
         run("SET a " + String(repeating: "v", count: 20_000), on: client, milliseconds: 10)

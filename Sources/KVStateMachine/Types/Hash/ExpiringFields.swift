@@ -69,17 +69,19 @@ struct ExpiringFields {
     }
 
     /// Where the two elements of a field are. It is valid until the tree changes.
+    ///
+    /// `Place()` stands for any field that is known to have no TTL.
     struct Place {
-        /// The index of the element by name, or at which it would be inserted.
-        fileprivate var byName: Int = 0
+        /// The index of the element by name, or at which it would be inserted; nil without a search.
+        fileprivate var byName: Int?
         /// The size of that element, and the index of the other one; nil if the field has no TTL.
         fileprivate var recordBytes: Int?
         fileprivate var byDeadline: Int?
     }
 
-    /// The indexes by deadline at which the last field was found and inserted. Fields with one deadline are slow to search.
+    /// The index by deadline at which the last field was found. Fields with one deadline are slow to search.
     struct Hints {
-        fileprivate var (found, inserted): (Int, Int) = (0, 0)
+        fileprivate var found: Int = 0
     }
 
     /// Finds a field for a change, whether it is due or not.
@@ -144,26 +146,27 @@ extension ExpiringFields {
     ///   - name: Must not point into the tree. The value may.
     ///   - deadline: Must be positive.
     static func put(
-        _ name: ByteView, _ value: ByteView, deadline: Int64, at place: Place, in tree: PackedTree,
-        _ hints: inout Hints
+        _ name: ByteView, _ value: ByteView, deadline: Int64, at place: Place, in tree: PackedTree
     ) {
-        let byDeadline: ElementName = key(deadline, name)
-        byDeadline.withView { bytes in
-            ElementKey(inOrder: bytes).withElement(.orderedIndex, value, for: tree) { element in
-                tree.write(
-                    key(byName: name), bytes[0..<deadlineBytes], at: place.byName,
-                    replacing: place.recordBytes)
+        key(deadline, name).withView { bytes in
+            let byDeadline: ElementKey = ElementKey(inOrder: bytes)
+            byDeadline.withElement(.orderedIndex, value, for: tree) { element in
+                let record: ByteView = bytes[0..<deadlineBytes]
+                if let index = place.byName {
+                    tree.write(key(byName: name), record, at: index, replacing: place.recordBytes)
+                } else {
+                    tree.insert(new: key(byName: name), record)
+                }
                 if let old = place.byDeadline { tree.remove(at: old) }
-                let index: Int = tree.elements.search(byDeadline, hint: &hints.inserted).place
-                tree.insert(element, at: index)
+                tree.insert(new: element, byDeadline)
             }
         }
     }
 
     /// Removes the field that ``locate(_:_:)`` has found, if there was one.
     static func remove(at place: Place, from tree: PackedTree) {
-        guard let byDeadline = place.byDeadline else { return }
-        tree.remove(at: place.byName)
+        guard let byName = place.byName, let byDeadline = place.byDeadline else { return }
+        tree.remove(at: byName)
         tree.remove(at: byDeadline)
     }
 

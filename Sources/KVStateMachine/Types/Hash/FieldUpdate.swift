@@ -175,7 +175,7 @@ struct FieldUpdate: LongWork {
             editor.remove(slot)
         } else if code == 1 {
             hasWritten = true
-            editor.replace(slot, with: field.value, deadline: deadline, &hints)
+            editor.replace(slot, with: field.value, deadline: deadline)
         }
         return returnsValue || code == 1 ? 2 * field.value.count : 0
     }

@@ -31,14 +31,13 @@ struct HashEditor {
         guard let deadline else {
             let (old, place): (HashField?, ExpiringFields.Place) = locateExpiring(name, &hints)
             guard let oldDeadline = old?.deadline else { return putPersistent(name, value) }
-            replace(
-                Slot(name: name, stored: old, expiring: place), with: value, deadline: nil, &hints)
+            replace(Slot(name: name, stored: old, expiring: place), with: value, deadline: nil)
             return oldDeadline <= now
         }
         let slot: Slot = locate(name, &hints)
         let isNew: Bool = field(in: slot) == nil
         if deadline > now {
-            replace(slot, with: value, deadline: deadline, &hints)
+            replace(slot, with: value, deadline: deadline)
         } else {
             remove(slot)
         }
@@ -51,8 +50,9 @@ struct HashEditor {
         guard !tree.isSmallHash else {
             return writeIntoSmallHash(key, value, at: tree.count, replacing: nil)
         }
-        let index: Int = isLast ? tree.count : tree.elements.search(key).place
-        key.withElement(.hash, value, for: tree) { tree.insert($0, at: index) }
+        key.withElement(.hash, value, for: tree) {
+            if isLast { tree.insert($0, at: tree.count) } else { tree.insert(new: $0, key) }
+        }
     }
 
     /// - Returns: Whether the field existed.
@@ -149,12 +149,20 @@ extension HashEditor {
     }
 
     func locate(_ name: ByteView, _ hints: inout Hints) -> Slot {
-        // These fields come first, because the search among the others may be linear.
+        // A field is in one tree only, so the first search may be enough. The fields with a TTL come first if the search among
+        // the others is linear, or could reach a cold run: a name that was just removed leads to the next element.
+        let startsWithTTLs: Bool = tree.isSmallHash || tree.allocator.isTiered
+        if !startsWithTTLs, let slot = persistentSlot(name, ExpiringFields.Place()) { return slot }
         let (field, place): (HashField?, ExpiringFields.Place) = locateExpiring(name, &hints)
-        guard field == nil, let (index, element) = locatePersistent(name) else {
-            return Slot(name: name, stored: field, expiring: place)
+        if startsWithTTLs, field == nil, let slot = persistentSlot(name, place) { return slot }
+        return Slot(name: name, stored: field, expiring: place)
+    }
+
+    @inline(__always)
+    private func persistentSlot(_ name: ByteView, _ place: ExpiringFields.Place) -> Slot? {
+        locatePersistent(name).map {
+            Slot(name: name, stored: HashField($0.element), expiring: place, index: $0.index)
         }
-        return Slot(name: name, stored: HashField(element), expiring: place, index: index)
     }
 
     /// The field in a slot, unless it is due.
@@ -166,14 +174,13 @@ extension HashEditor {
     /// - Parameters:
     ///   - value: May be that of the slot's own field.
     ///   - deadline: Must be in the future. It may be nil only if the slot's field has a TTL.
-    func replace(_ slot: Slot, with value: ByteView, deadline: Int64?, _ hints: inout Hints) {
+    func replace(_ slot: Slot, with value: ByteView, deadline: Int64?) {
         guard let deadline else {
             add(ElementKey(slot.name), value)
             return remove(slot)
         }
         tree.changeSecondary {
-            ExpiringFields.put(
-                slot.name, value, deadline: deadline, at: slot.expiring, in: $0, &hints)
+            ExpiringFields.put(slot.name, value, deadline: deadline, at: slot.expiring, in: $0)
         }
         if let index = slot.index { tree.remove(at: index) }
     }

@@ -5,22 +5,36 @@ internal import CSwiftRaftBitmaps
 /// The registers of a ``HyperLogLog`` with one byte each, for merging.
 struct HyperLogLogRegisters {
     private var values: [UInt8] = Array(repeating: 0, count: HyperLogLog.registerCount)
+    /// Counts the registers as they rise, which is faster than counting all of them later. It ends with a dense merge.
+    private var runningHistogram: RegisterHistogram = RegisterHistogram()
+    private var hasMergedDense: Bool = false
 
-    init() {}
+    init() { runningHistogram.add(0, times: HyperLogLog.registerCount) }
 
-    init(_ log: HyperLogLog) throws(KVError) { try merge(log) }
+    init(_ log: HyperLogLog) throws(KVError) {
+        self.init()
+        try merge(log)
+    }
 
     mutating func add(_ observation: HyperLogLog.Observation) {
-        values[observation.index] = max(values[observation.index], observation.value)
+        raise(observation.index, to: observation.value)
+    }
+
+    @inline(__always)
+    private mutating func raise(_ index: Int, to value: UInt8) {
+        guard value > values[index] else { return }
+        runningHistogram.move(from: values[index], to: value)
+        values[index] = value
     }
 
     mutating func merge(_ log: HyperLogLog) throws(KVError) {
         guard log.isDense else {
             return try log.forEachRun { value, indexes in
                 guard value > 0 else { return }
-                for index in indexes { values[index] = max(values[index], value) }
+                for index in indexes { raise(index, to: value) }
             }
         }
+        hasMergedDense = true
         guard let packed = unsafe log.code.buffer.baseAddress else { return }
         unsafe cbitmaps_merge_registers(&values, packed, HyperLogLog.registerCount)
     }
@@ -41,7 +55,9 @@ struct HyperLogLogRegisters {
         return encoder.finish() ?? dense
     }
 
-    var histogram: RegisterHistogram { RegisterHistogram(of: values) }
+    var histogram: RegisterHistogram {
+        hasMergedDense ? RegisterHistogram(of: values) : runningHistogram
+    }
 
     /// Calls `body` with the registers in order: a value, and how many registers have it.
     @inline(__always)

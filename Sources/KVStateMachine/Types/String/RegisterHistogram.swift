@@ -18,8 +18,17 @@ struct RegisterHistogram {
     @inline(__always)
     mutating func add(_ value: UInt8, times count: Int) { counts[Int(value & 63)] &+= count }
 
+    /// Counts one register under a new value.
+    @inline(__always)
+    mutating func move(from old: UInt8, to new: UInt8) {
+        add(old, times: -1)
+        add(new, times: 1)
+    }
+
     /// The estimated number of distinct elements, with a standard error of 0.8 % (Ertl, arXiv:1702.01284).
     var estimate: Int64 {
+        // Each subscript of the inline array would copy all of it.
+        let counts: Span<Int> = self.counts.span
         let all = Double(HyperLogLog.registerCount)
         var sum = all * Self.tau((all - Double(counts[HyperLogLog.mostZeros + 1])) / all)
         for zeros in (1...HyperLogLog.mostZeros).reversed() {

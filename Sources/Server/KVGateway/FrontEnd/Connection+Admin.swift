@@ -22,7 +22,8 @@ extension Connection {
         guard
             isShort || !replies.owesAdminReply && limitedOutputBytes < context.options.assuredBytes
         else { return .wait }
-        calls.note(.asked)
+        // `TIME` has no arguments that the slow log would need.
+        if !isShort { calls.note(.asked) }
         return send(
             .admin(request), isShort ? .read : .admin, byteCount: request.byteCount,
             then: transaction.isCapturingReply ? .insertIntoTransaction : effect)

@@ -52,7 +52,13 @@ package final class AdminRequests {
 
     func start(_ request: AdminRequest, _ ticket: Ticket) {
         switch request {
-        case .time: ticket.answer(words: MicrosecondClock.words(of: clock.takeReading()))
+        case .time:
+            let reading: Int64 = clock.takeReading()
+            ticket.answer { writer, out in
+                writer.beginArray(2, to: &out)
+                writer.bulk(decimal: reading / 1_000_000, to: &out)
+                writer.bulk(decimal: reading % 1_000_000, to: &out)
+            }
         case .info(let sections, let view): describe(sections, for: view, ticket)
         case .confirmNotices: ticket.answerOK()
         case .stateHash: findStateHash(ticket)

@@ -70,6 +70,9 @@ enum AuditLog {
     private static func append(
         _ word: UnsafeRawBufferPointer, isUserRule: Bool, to out: inout [UInt8]
     ) {
+        if !isUserRule, word.count <= maximumWordBytes, unsafe word.allSatisfy(isPrintable) {
+            return unsafe out.append(contentsOf: word)
+        }
         for index in 0..<min(word.count, maximumWordBytes) {
             let byte: UInt8 = unsafe word[index]
             if isPrintable(byte) {

@@ -47,10 +47,10 @@ enum ContainerCommands {
         guard arguments.count == (word == "freq" || word == "idletime" ? 3 : 2) else {
             return connection.refuse(ErrorText.wrongArity("\(id.name)|\(word)"))
         }
+        if word == "idletime" { return askIdleTime(arguments, in: id.database, on: connection) }
         if let question = MemoryQuestion(rawValue: word) {
             return connection.batch(.operations(.memory(question)), arguments)
         }
-        if word == "idletime" { return askIdleTime(arguments, in: id.database, on: connection) }
         guard word == "help" else {
             return connection.refuse(
                 "ERR access frequency not tracked. The LFU policies of kvd evict the least recently used keys; use OBJECT IDLETIME"
