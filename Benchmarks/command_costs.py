@@ -10,16 +10,17 @@ replies of the two servers differ in shape. The ratios are targets.
 # topic = "benchmarks"
 # tier = "release"
 # needs = ["binaries", "micromamba"]
-# seconds = 480
+# seconds = 820
 # timed = true
 
 import argparse
 import fnmatch
+import itertools
 import json
 import statistics
 from collections.abc import Iterator
 from contextlib import ExitStack
-from dataclasses import asdict
+from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 
 import _harness  # noqa: F401
@@ -38,6 +39,7 @@ PAGE = environment.REPOSITORY / "docs/benchmarks/every-command.md"
 #: A pipeline ends at the first of these limits. The bytes include the operands and the replies.
 MOST_CALLS, MOST_BYTES, MOST_REPLY_ELEMENTS, MOST_SECONDS = 400, 1 << 20, 10_000, 0.02
 UNPIPELINED_CALLS = 10
+PASSES = 3
 #: The replies of these groups describe the server, so only their types must agree.
 FREE_FORM_GROUPS = ("server", "connection", "cluster")
 
@@ -121,13 +123,13 @@ def first_suitable(candidates: list[Case], size: Size, kvd: Server) -> Batch:
 
 
 def take_turns(
-    batch: Batch, servers: list[Server], count: int, is_pipelined: bool = True
+    batch: Batch, servers: list[Server], numbers: range, is_pipelined: bool = True
 ) -> list[list[Turn]]:
-    """The turns of each server. kvd is the first server."""
+    """The turns of each server. kvd is the first server, and goes first in the even turns."""
     turns = {server: [] for server in servers}
     for server in servers:
         server.reconnect()
-    for number in range(count):
+    for number in numbers:
         for server in servers[:: -1 if number % 2 else 1]:
             try:
                 turns[server].append(server.take_turn(batch, is_pipelined))
@@ -155,18 +157,65 @@ def median_ratio(ours: list[Turn], theirs: list[Turn]) -> float:
     return statistics.median(a.seconds_per_call / b.seconds_per_call for a, b in pairs)
 
 
-def measure(command: Command, batch: Batch, servers: list[Server], turns: int) -> Row:
-    case, calls = batch.case, len(batch.calls)
-    ours, *others = take_turns(batch, servers, turns)
-    row = Row(command.name, batch.size.name, case.call, calls, microseconds(ours))
-    for theirs in others:
-        check_shapes(command, case, ours[0], theirs[0])
-        row.reference, row.reference_microseconds = servers[1].name, microseconds(theirs)
-        row.ratio = median_ratio(ours, theirs)
-        if row.ratio > LIMIT:
-            few = Batch(case, batch.size, min(calls, UNPIPELINED_CALLS), batch.sharing)
-            row.unpipelined_ratio = median_ratio(*take_turns(few, servers, turns, False))
-    return row
+@dataclass
+class Measurement:
+    """The turns that the servers have taken with one batch. kvd is the first server."""
+
+    command: Command
+    batch: Batch
+    servers: list[Server]
+    rounds: list[tuple[Turn, ...]] = field(default_factory=list)
+
+    def add_turns(self, numbers: range) -> None:
+        ours, *others = turns = take_turns(self.batch, self.servers, numbers)
+        for theirs in others:
+            check_shapes(self.command, self.batch.case, ours[0], theirs[0])
+        # The replies of all calls would take gigabytes.
+        self.rounds += (
+            tuple(replace(turn, replies=[]) for turn in taken) for taken in zip(*turns, strict=True)
+        )
+
+    def row(self) -> Row:
+        batch, calls = self.batch, len(self.batch.calls)
+        ours, *others = map(list, zip(*self.rounds, strict=True))
+        row = Row(self.command.name, batch.size.name, batch.case.call, calls, microseconds(ours))
+        for theirs in others:
+            row.reference, row.reference_microseconds = self.servers[1].name, microseconds(theirs)
+            row.ratio = median_ratio(ours, theirs)
+            if row.ratio > LIMIT:
+                few = Batch(batch.case, batch.size, min(calls, UNPIPELINED_CALLS), batch.sharing)
+                single_calls = take_turns(few, self.servers, range(len(ours)), False)
+                row.unpipelined_ratio = median_ratio(*single_calls)
+        return row
+
+
+def measure(servers_of: dict[str, list[Server]], turns: int) -> tuple[list[Row], list[str]]:
+    """Returns the rows, and the names of the commands that could not be measured.
+
+    The turns of a call are spread over several passes through all commands. Consecutive turns take
+    only milliseconds, so a single disturbance of the machine could distort all of them.
+    """
+    measurements: dict[str, list[Measurement]] = {}
+    rows: list[Row] = []
+    problems: list[str] = []
+    passes = min(PASSES, turns)
+    for number, name in itertools.product(range(passes), servers_of):
+        if name in problems:
+            continue
+        servers = servers_of[name]
+        command = servers[0].table[name]
+        try:
+            if name not in measurements:
+                planned = batches(command, servers[0])
+                measurements[name] = [Measurement(command, batch, servers) for batch in planned]
+            for measurement in measurements[name]:
+                measurement.add_turns(range(number, turns, passes))
+            if number == passes - 1:
+                rows += [measurement.row() for measurement in measurements.pop(name)]
+        except Unsuitable as reason:
+            problems.append(name)
+            say(f"cannot measure {name}: {reason}")
+    return rows, problems
 
 
 def start_servers(stack: ExitStack, modules: list[Path]) -> list[Server]:
@@ -203,19 +252,15 @@ def select(table: dict[str, Command], patterns: list[str]) -> list[Command]:
 
 def body(options: argparse.Namespace) -> None:
     expect(not (options.update_docs and options.commands), "--update-docs needs all commands")
-    rows, problems = [], []
     with ExitStack() as stack:
         kvd, valkey, redis, valkey_cluster = start_servers(stack, options.module)
         commands = select(kvd.table, options.commands)
+        servers_of = {}
         for command in commands:
             others = [valkey_cluster] if command.group == "cluster" else [valkey, redis]
-            servers = [kvd, *(server for server in others if command.name in server.table)][:2]
-            try:
-                for batch in batches(command, kvd):
-                    rows.append(measure(command, batch, servers, options.turns))
-            except Unsuitable as reason:
-                problems.append(command.name)
-                say(f"cannot measure {command.name}: {reason}")
+            having = [server for server in others if command.name in server.table]
+            servers_of[command.name] = [kvd, *having[:1]]
+        rows, problems = measure(servers_of, options.turns)
     say(
         f"measured {plural(len(commands) - len(problems), 'command')} in {plural(len(rows), 'call')}"
     )
