@@ -344,6 +344,7 @@ DIMENSIONS = [
             one_by_one("MSET {key} value {remote} value"),
             one_by_one("MGET {key} {remote}"),
             one_by_one("KV.GROUP LIST", calls=5),
+            one_by_one("INFO server clients memory persistence stats replication raft", calls=5),
             received("PUBLISH to one subscriber", "PUBLISH news short"),
         ],
         three_nodes,
