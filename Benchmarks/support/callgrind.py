@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs a cluster under callgrind, and counts the instructions and allocations of its members."""
 
+import os
 import re
 import subprocess
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -85,7 +86,28 @@ def counter(program: str, nodes: Cluster | None = None) -> Iterator[Counter]:
             # Rare heartbeats keep the correction for timers small.
             member.environment |= {"KVD_ELECTION_TIMEOUT": "5000", "KVD_IO_THREADS": "0"}
         cluster.start(timeout=120)
-        yield Counter(cluster)
+        with _on_one_core(cluster):
+            yield Counter(cluster)
+
+
+@contextmanager
+def _on_one_core(cluster: Cluster) -> Iterator[None]:
+    """Runs the members and the client on one core.
+
+    On several cores, chance decides which events a member handles in the same iteration of its
+    event loop. That changes the count of a single write by several percent.
+    """
+    cores = os.sched_getaffinity(0)
+    core = {min(cores)}
+    for member in cluster.members:
+        for thread in os.listdir(f"/proc/{member.process.pid}/task"):
+            with suppress(ProcessLookupError):
+                os.sched_setaffinity(int(thread), core)
+    os.sched_setaffinity(0, core)
+    try:
+        yield
+    finally:
+        os.sched_setaffinity(0, cores)
 
 
 def _allocations(profile: str) -> int:
