@@ -61,66 +61,11 @@ final class Log: Sendable {
         Console.write(level >= .warning ? OperatorTerms.translate(line) : line, to: .standardError)
     }
 
-    /// Writes a line for each record, in few system calls.
+    /// Writes a line for each command of the records, in few system calls.
     func write(audit records: [AuditRecord]) {
         let (least, format): (Level, Format) = style.withLock { $0 }
         guard Level.info >= least else { return }
-        Self.format(records, as: format) { Console.write($0, to: .standardError) }
-    }
-
-    /// Passes the lines for records to `write`, in pieces that a pipe takes without mixing them with other lines.
-    static func format(_ records: [AuditRecord], as format: Format, to write: ([UInt8]) -> Void) {
-        let time: String = Timestamp(milliseconds: SystemClock.wallMilliseconds()).description
-        var (piece, opening): ([UInt8], [UInt8]) = ([], [])
-        for (index, record) in records.enumerated() {
-            if index == 0 || !record.differsOnlyInCommand(from: records[index - 1]) {
-                opening = Self.opening(of: record, at: time, format)
-            }
-            if !piece.isEmpty, piece.count + opening.count + 2 * record.command.count + 4 > 4096 {
-                write(piece)
-                piece.removeAll(keepingCapacity: true)
-            }
-            piece += opening
-            append(record.command, isAlwaysQuoted: format == .json, to: &piece)
-            if format == .json { piece.append(UInt8(ascii: "}")) }
-            piece.append(UInt8(ascii: "\n"))
-        }
-        write(piece)
-    }
-
-    /// Appends a value without control characters, quoted as in a `LogRecord`.
-    private static func append(_ value: [UInt8], isAlwaysQuoted: Bool, to out: inout [UInt8]) {
-        let (quote, backslash): (UInt8, UInt8) = (UInt8(ascii: "\""), UInt8(ascii: "\\"))
-        let needsEscapes: Bool = value.contains { $0 == quote || $0 == backslash }
-        guard isAlwaysQuoted || needsEscapes || value.contains(UInt8(ascii: " ")) else {
-            return out += value
-        }
-        out.append(quote)
-        out +=
-            needsEscapes
-            ? value.flatMap { $0 == quote || $0 == backslash ? [backslash, $0] : [$0] } : value
-        out.append(quote)
-    }
-
-    /// The line for a record up to the value of its last field. A `LogRecord` would take far longer than the command.
-    private static func opening(of record: AuditRecord, at time: String, _ format: Format)
-        -> [UInt8]
-    {
-        let isJSON: Bool = format == .json
-        let isPrintable: Bool = record.client.utf8.allSatisfy { 0x20...0x7E ~= $0 }
-        let client: String = isPrintable ? record.client : LogRecord.printable(record.client)
-        var out: [UInt8] = Array(
-            (isJSON
-                ? "{\"time\":\"\(time)\",\"level\":\"info\",\"message\":\"audit\""
-                : "\(time) info audit").utf8)
-        func begin(_ name: String) { out += (isJSON ? ",\"\(name)\":" : " \(name)=").utf8 }
-        let result: String = record.isRefused ? "refused" : "accepted"
-        for (name, value) in [("user", record.user), ("client", client), ("result", result)] {
-            begin(name)
-            append(Array(value.utf8), isAlwaysQuoted: isJSON || value.isEmpty, to: &out)
-        }
-        begin("command")
-        return out
+        AuditLines.format(records, as: format) { Console.write($0, to: .standardError) }
     }
 
     /// Writes the one line that says why the process exits.
@@ -132,11 +77,5 @@ final class Log: Sendable {
             )
         case .json: write(.error, "exiting", ["error": reason, "exit_code": code])
         }
-    }
-}
-
-extension AuditRecord {
-    fileprivate func differsOnlyInCommand(from other: AuditRecord) -> Bool {
-        user == other.user && client == other.client && isRefused == other.isRefused
     }
 }

@@ -15,18 +15,40 @@ import Testing
     /// The SHA-256 of `secret`.
     private let hash = "2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b"
 
-    private static func line(of record: AuditRecord) -> String {
-        "audit: user=\(record.user) client=\(record.client) "
-            + (record.isRefused ? "refused: " : "")
-            + String(decoding: record.command, as: UTF8.self)
+    private static func lines(of record: AuditRecord) -> [String] {
+        String(decoding: record.commands, as: UTF8.self).split(separator: "\n").map {
+            "audit: user=\(String(decoding: record.user, as: UTF8.self)) client=\(record.client) "
+                + (record.isRefused ? "refused: " : "") + $0
+        }
+    }
+
+    @Test func `the log names the client, user and result of each command of one batch`() {
+        var lines: [String] = []
+        _ = admin.call("ACL SETUSER bob on nopass +@all -latency")
+        let (first, second) = (harness.connect("h:1"), harness.connect("h:2"))
+        let third = harness.connect("h:2")
+        _ = third.call("AUTH bob x")
+        harness.backEnd.audit = { lines += $0.flatMap(Self.lines) }
+        first.ask("SLOWLOG RESET", "LATENCY RESET")
+        second.ask("SLOWLOG RESET")
+        third.ask("SLOWLOG RESET", "LATENCY RESET")
+        harness.turn()
+        #expect(
+            lines == [
+                "audit: user=default client=h:1 SLOWLOG RESET",
+                "audit: user=default client=h:1 LATENCY RESET",
+                "audit: user=default client=h:2 SLOWLOG RESET",
+                "audit: user=bob client=h:2 SLOWLOG RESET",
+                "audit: user=bob client=h:2 refused: LATENCY RESET",
+            ])
     }
 
     @Test func `the log has no secret that was refused, and nothing of strangers`() {
         var lines: [String] = []
-        harness.backEnd.audit = { lines += $0.map(Self.line) }
+        harness.backEnd.audit = { lines += $0.flatMap(Self.lines) }
         _ = admin.call("CONFIG SET requirepass geheim", "ACL SETUSER bob x>geheim")
         let guarded = GatewayHarness { $0.password = PasswordHash(of: [1]) }
-        guarded.backEnd.audit = { lines += $0.map(Self.line) }
+        guarded.backEnd.audit = { lines += $0.flatMap(Self.lines) }
         _ = guarded.connect().call("FLUSHALL")
         #expect(lines.count == 2 && !lines.joined().contains("geheim"))
     }
@@ -140,7 +162,7 @@ import Testing
 
     @Test func `a line for the log tells what operators do, and no secrets`() {
         var lines: [String] = []
-        harness.backEnd.audit = { lines += $0.map(Self.line) }
+        harness.backEnd.audit = { lines += $0.flatMap(Self.lines) }
         let bob = harness.user("+@all ~*")
         _ = bob.call(
             "FLUSHALL", "CONFIG SET maxmemory 5", "KV.IDEM t FLUSHDB", "SET k v", "ACL LIST")

@@ -47,6 +47,22 @@ import Testing
         #expect(harness.connect().call("GET k") == "$-1")
     }
 
+    @Test(arguments: [0, 3])
+    func `remove the clients before the caller's next command`(ioThreads: Int) {
+        let harness = GatewayHarness(ioThreads: ioThreads)
+        let clients = (1...4).map { _ in harness.connect() }
+        #expect(clients[3].call("BLPOP q 0") == "")
+        let answer = clients[0].call("CLIENT KILL ID 4", "INFO clients", "RPUSH q e", "LLEN q")
+        #expect(answer.hasPrefix(":1|") && answer.hasSuffix("|:1|:1"))
+        #expect(answer.contains("connected_clients:3") && clients[3].isClosed)
+    }
+
+    @Test func `find the named clients on all threads, and apply the other filters to them`() {
+        #expect(clients[0].call("CLIENT KILL ID 4 USER app") == ":0")
+        #expect(clients[0].call("CLIENT KILL ID 4 2") == ":2")
+        #expect(clients.map(\.isClosed) == [false, true, false, true])
+    }
+
     @Test func `accept the old form with an address`() {
         #expect(clients[0].call("CLIENT KILL 10.0.0.2:4002") == "+OK")
         #expect(clients[0].call("CLIENT KILL 10.0.0.2:4002") == "-ERR No such client")

@@ -8,12 +8,16 @@ import Testing
 
 @Suite struct `The lines of the audit log` {
     private func record(_ command: String, by user: String = "ann") -> AuditRecord {
-        AuditRecord(user: user, client: "h:1", isRefused: false, command: Array(command.utf8))
+        AuditRecord(
+            userName: Array(user.utf8), client: "h:1", isRefused: false,
+            commands: Array("\(command)\n".utf8))
     }
 
     private func pieces(_ records: [AuditRecord], as format: Log.Format) -> [String] {
         var pieces: [String] = []
-        Log.format(records, as: format) { pieces.append(String(decoding: $0, as: UTF8.self)) }
+        AuditLines.format(records, as: format) {
+            pieces.append(String(decoding: $0, as: UTF8.self))
+        }
         return pieces
     }
 
@@ -34,7 +38,9 @@ import Testing
     }
 
     @Test func `of one batch are written in a few pieces that a pipe keeps whole`() {
-        let all: [String] = pieces(Array(repeating: record("SLOWLOG RESET"), count: 100), as: .text)
+        let commands = Array(repeating: "SLOWLOG RESET", count: 100).joined(separator: "\n")
+        let all: [String] = pieces([record(commands)], as: .text)
+        #expect(all.joined().split(separator: "\n").count == 100)
         #expect(all.count == 3 && all.allSatisfy { $0.utf8.count <= 4096 && $0.hasSuffix("\n") })
     }
 }

@@ -39,6 +39,7 @@ package final class FrontEnd {
         connections = ConnectionTable(counter: counter)
         parser = CommandParser()
         overflows = OverflowMonitor(pool, frontEnd: number)
+        context.connections = connections
         counter.register(context.counters)
         beginIteration(now: now)
     }

@@ -15,6 +15,8 @@ package final class FrontEndContext {
     package var outbox: RequestOutbox
     /// nil if the cluster cannot become sharded.
     package var links: (any FrontEndLinks)?
+    /// The front end's connections. The front end owns both, and each connection refers to this context.
+    unowned var connections: ConnectionTable?
     var flushQueue = FlushQueue()
     var logins: LoginIndex = LoginIndex()
     /// The connections whose redirected invalidations wait for a reply.

@@ -60,8 +60,22 @@ package struct RequestOutbox {
         hasChanges = true
     }
 
-    mutating func send(_ record: AuditRecord) {
-        batch.audited.append(record)
+    /// Adds a command to the audit log.
+    /// - Parameter append: Appends the command's line to ``AuditRecord/commands``.
+    mutating func audit(
+        user: [UInt8]?, client: String, isRefused: Bool, _ append: (inout [UInt8]) -> Void
+    ) {
+        let continuesLast: Bool =
+            batch.audited.last.map {
+                $0.isRefused == isRefused && $0.client == client && $0.userName == user
+            } ?? false
+        if !continuesLast {
+            var record: AuditRecord = AuditRecord(
+                userName: user, client: client, isRefused: isRefused)
+            record.commands.reserveCapacity(128)
+            batch.audited.append(record)
+        }
+        append(&batch.audited[batch.audited.count - 1].commands)
         batch.isUrgent = true
         hasChanges = true
     }

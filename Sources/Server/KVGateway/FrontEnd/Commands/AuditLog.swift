@@ -3,7 +3,7 @@
 internal import KVStateMachine
 internal import RESP
 
-/// Makes an ``AuditRecord`` for each administrative command. It owns nothing.
+/// Adds each administrative command to an ``AuditRecord``. It owns nothing.
 enum AuditLog {
     private static var maximumWords: Int { 64 }
     private static var maximumWordBytes: Int { 128 }
@@ -21,28 +21,34 @@ enum AuditLog {
                     || (2..<arguments.count).contains { arguments.matches($0, "REQUIREPASS") })
         // The payload of `RESTORE` is a user's value.
         let count: Int = mayHaveSecret || arguments.matches(0, "RESTORE") ? 3 : maximumWords
-        var command: [UInt8] = []
-        command.reserveCapacity(64)
-        unsafe append(arguments[0], isUserRule: false, to: &command)
-        for index in command.indices where 0x61...0x7A ~= command[index] { command[index] -= 0x20 }
-        for index in 1..<min(arguments.count, count) {
-            command.append(UInt8(ascii: " "))
-            unsafe append(arguments[index], isUserRule: isACL, to: &command)
+        var byteCount: Int = 0
+        connection.context.outbox.audit(
+            user: connection.login.user?.name, client: connection.info.address, isRefused: isRefused
+        ) { lines in
+            let start: Int = lines.count
+            unsafe append(arguments[0], isUserRule: false, to: &lines)
+            for index in start..<lines.count where 0x61...0x7A ~= lines[index] {
+                lines[index] -= 0x20
+            }
+            for index in 1..<min(arguments.count, count) {
+                lines.append(UInt8(ascii: " "))
+                unsafe append(arguments[index], isUserRule: isACL, to: &lines)
+            }
+            if arguments.count > count { lines += " …".utf8 }
+            lines.append(UInt8(ascii: "\n"))
+            byteCount = lines.count - start
         }
-        if arguments.count > count { command += " …".utf8 }
-        connection.chargeQueue(command.count)
-        connection.context.outbox.send(
-            AuditRecord(
-                user: connection.login.user.map { text(of: $0.name) } ?? "-",
-                client: connection.info.address, isRefused: isRefused, command: command))
+        connection.chargeQueue(byteCount)
     }
 
     private static func isAdministrative(_ arguments: RequestArguments) -> Bool {
+        func isNamed(_ name: StaticString) -> Bool { arguments.matches(0, name) }
         func has(_ word: StaticString) -> Bool { arguments.count > 1 && arguments.matches(1, word) }
+        if isNamed("SLOWLOG") || isNamed("COMMANDLOG") || isNamed("LATENCY") { return has("RESET") }
+        if isNamed("ACL") { return has("SETUSER") || has("DELUSER") }
+        if isNamed("CONFIG") { return has("SET") }
+        if isNamed("CLIENT") { return true }
         return switch arguments.keyword(at: 0) {
-        case "acl": has("SETUSER") || has("DELUSER")
-        case "config": has("SET")
-        case "slowlog", "commandlog", "latency": has("RESET")
         case "role", "lastsave", "module", "replconf": false
         case "kv.member" where has("RELAY"): arguments.count > 4 && arguments.matches(4, "KILL")
         case "kv.member": !has("LIST") && !has("CANSTOP")
@@ -57,13 +63,12 @@ enum AuditLog {
         }
     }
 
-    private static func text(of name: [UInt8]) -> String {
-        guard name.count > maximumWordBytes || !name.allSatisfy(isPrintable) else {
-            return String(decoding: name, as: UTF8.self)
-        }
+    /// Returns a user's name without spaces or control characters.
+    static func printable(_ name: [UInt8]) -> [UInt8] {
+        guard name.count > maximumWordBytes || !name.allSatisfy(isPrintable) else { return name }
         var escaped: [UInt8] = []
         unsafe name.withUnsafeBytes { unsafe append($0, isUserRule: false, to: &escaped) }
-        return String(decoding: escaped, as: UTF8.self)
+        return escaped
     }
 
     /// Appends a word without passwords, spaces or control characters.

@@ -44,9 +44,7 @@ enum ClientAdminCommands {
         _ survey: ClientSurvey, on connections: [Connection],
         completion: @escaping ([SurveyedClient]) -> Void
     ) {
-        let matches = connections.filter {
-            !$0.socket.isEvicted && survey.filter.matches($0, caller: survey.caller)
-        }
+        let matches: [Connection] = matches(of: survey, among: connections)
         if case .unblock(let withError) = survey.action, let connection = matches.first {
             let client: SurveyedClient = SurveyedClient(id: connection.info.id, line: "")
             guard let routing = connection.routing else { return completion([]) }
@@ -67,6 +65,32 @@ enum ClientAdminCommands {
         completion(clients)
     }
 
+    private static func matches(of survey: ClientSurvey, among connections: [Connection])
+        -> [Connection]
+    {
+        connections.filter {
+            !$0.socket.isEvicted && survey.filter.matches($0, caller: survey.caller)
+        }
+    }
+
+    /// Kills clients without a survey if the filter names only other connections of the caller's front end.
+    /// - Returns: nil if a survey is needed.
+    private static func killLocally(
+        _ survey: ClientSurvey, _ arguments: RequestArguments, on connection: Connection
+    ) -> Step? {
+        guard connection.replies.isSettled, let count = survey.filter.requiredIDs?.count,
+            let named = connection.context.connections?.candidates(for: survey.filter),
+            named.count == count, !named.contains(where: { $0 === connection })
+        else { return nil }
+        let targets: [Connection] = matches(of: survey, among: named)
+        for target in targets { target.kill() }
+        AuditLog.record(arguments, on: connection, isRefused: false)
+        // The next flush removes the targets, and the caller's later commands must not find them. With its share of the
+        // queue used up, the caller waits for the back end's acknowledgement, and is then served after the targets.
+        connection.chargeQueue(connection.context.options.maximumUnreadBytes)
+        return connection.answer { $0.integer(Int64(targets.count), to: &$1) }
+    }
+
     private static func survey(
         _ action: ClientSurvey.Action, _ arguments: RequestArguments, on connection: Connection
     ) -> Step {
@@ -84,7 +108,8 @@ enum ClientAdminCommands {
                 return connection.ask(.clientsOfCluster(survey, words: arguments.all(from: 0)))
             }
             guard action != .list else { return connection.inquire(.clients(survey), arguments) }
-            return change(.survey(survey), isAwaited: true, arguments, on: connection)
+            return killLocally(survey, arguments, on: connection)
+                ?? change(.survey(survey), isAwaited: true, arguments, on: connection)
         } catch {
             return connection.refuse(error.text)
         }

@@ -67,7 +67,7 @@ struct ClientFilter {
         var index = 2
         while index < arguments.count {
             guard index + 1 < arguments.count else { throw .syntax }
-            let name = arguments.string(at: index).lowercased()
+            let name = arguments.keyword(at: index)
             index += 1
             if name == "skipme" {
                 skipsCaller = arguments.matches(index, "YES")
@@ -125,7 +125,9 @@ struct ClientFilter {
     private static func ids(_ arguments: RequestArguments, from index: inout Int, forKill: Bool)
         throws(ClientCommandError) -> Set<Int64>
     {
-        let notPositive = ClientCommandError("ERR client-id should be greater than 0")
+        var notPositive: ClientCommandError {
+            ClientCommandError("ERR client-id should be greater than 0")
+        }
         var ids: Set<Int64> = []
         while index < arguments.count, let id = arguments.integer(at: index) {
             guard id > 0 || !forKill else { throw notPositive }
