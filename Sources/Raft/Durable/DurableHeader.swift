@@ -58,6 +58,11 @@ struct DurableHeader {
 
     private static var format: UInt8 { 2 }
 
+    /// Whether the terms allow one log to contain both the files' last entry and `entry`, which is not before it.
+    func mayPrecede(_ entry: LogEnd) -> Bool {
+        term == .zero || (index == entry.index ? term == entry.term : term <= entry.term)
+    }
+
     var encoded: [UInt8] {
         var writer: ByteWriter = ByteWriter(capacity: 96)
         executed.write(to: &writer)

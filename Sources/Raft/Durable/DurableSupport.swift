@@ -9,6 +9,10 @@ struct DurableLocation: Sendable {
     let snapshot: LogIndex
     /// Returns true once the member is stopping, so that a restore has to end.
     let isStopping: @Sendable () -> Bool
+    /// The term of the snapshot's last entry.
+    var snapshotTerm: Term = .zero
+    /// What the member has found out about the files since it started.
+    var standing: FileStanding = .unchecked
 
     func checkStop() throws(RaftError) {
         if isStopping() { throw RaftError(.inputOutput, "the member is stopping") }
@@ -21,6 +25,24 @@ struct DurableLocation: Sendable {
     /// The name that the marker file has instead while the library may delete the state machine's files: they are an
     /// unfinished restore, or it has verified another source.
     static var replaceableMarker: String { "machine.replaceable" }
+    /// The name of the directory that keeps the latest files which were replaced without proof that nothing is lost.
+    static var previousName: String { "machine.previous" }
+
+    static func warning(aboutPreviousFiles path: String) -> String {
+        "\(path) has earlier files of the state machine, which the member replaced but could not compare with its "
+            + "log. Delete them, unless they may hold commands that the cluster lacks. In that case, move them out "
+            + "of the data directory, because the next such files replace them"
+    }
+}
+
+/// What a member knows about the files of a durable state machine that it has closed for a recovery.
+enum FileStanding: Sendable {
+    /// The files have not been compared with the log, as at a start.
+    case unchecked
+    /// The files reflect only committed entries of this member's log.
+    case matchedLog
+    /// The files were damaged before the comparison ended, and other members have the state.
+    case damaged
 }
 
 extension RaftError {
@@ -50,7 +72,7 @@ enum DurableFault: Sendable {
     case command(CommandPosition)
     /// The files are marked as replaceable, so the member rebuilds them.
     case replacedFiles
-    /// The state machine has reported that its files are damaged. Until then they matched this member's log.
+    /// The state machine has reported that its files are damaged.
     case damage
 }
 
@@ -69,6 +91,10 @@ protocol DurableControl: AnyObject {
     var lastStored: LogEnd? { get }
     /// The size of the cached replies in the state machine's metadata, which the next snapshot would make obsolete.
     var replyBytes: Int { get }
+    /// What the next open can assume about the files.
+    var standing: FileStanding { get }
+    /// The path of the files that the member has set aside, if there were any when the state machine was opened.
+    var previousFiles: String? { get }
     /// Records that an entry has been applied. Call it after every entry.
     /// - Parameter followsSkip: Whether the entry lies between a skipped command and the decision to skip it.
     func finishEntry(_ entry: LogEnd, followsSkip: Bool)
@@ -77,8 +103,8 @@ protocol DurableControl: AnyObject {
     /// Reports the newest durable snapshot. Its session table has the earlier cached replies, so
     /// the state machine's metadata no longer needs them.
     func noteSnapshot(at index: LogIndex)
-    /// Allows the next open to delete the state machine's files, if they have matched the log. Call it only if other
-    /// members have the right state.
+    /// Allows the next open to delete the state machine's files if they have matched the log, and otherwise to set
+    /// them aside if they are damaged. Call it only if other members have the right state.
     func invalidate()
     /// Fails the state machine, so that the member keeps the files and stops.
     /// - Parameter finding: How the files disagree with the log.

@@ -274,8 +274,10 @@ extension Applier where Machine: ~Copyable {
         }
         // Check for a disk error: not every read can throw, so the machine may have been built from unreadable bytes.
         values?.endRestoring()
-        if let failure = saved.failure ?? values?.files.failure ?? applier.durable?.failure {
-            throw failure
+        if let failure = saved.failure ?? values?.files.failure { throw failure }
+        if let failure = applier.durable?.failure {
+            // Damaged files do not fail the recovery. The member repairs them once it knows the other members.
+            guard case .damage = applier.durable?.fault else { throw failure }
         }
         applier.values = values
         applier.begin(restored: origin)

@@ -49,7 +49,11 @@ package enum FileTree {
             guard type == S_IFREG else { continue }
             let file: FileDescriptor = try Files.open(destination + name, [.write, .create])
             defer { file.close() }
-            try Files.pwrite(file, Files.readAll(directory + name, limit: 1 << 32), at: 0)
+            let source: FileDescriptor = try Files.open(directory + name)
+            defer { source.close() }
+            for offset in stride(from: 0, to: try Files.size(source), by: 1 << 20) {
+                try Files.pwrite(file, Files.pread(source, count: 1 << 20, at: offset), at: offset)
+            }
         }
     }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Opens a ``DurableStateMachine`` and runs its transactions.
+/// Runs the transactions of a ``DurableStateMachine``, and records its first failure.
 ///
 /// During a replay, it does not pass on the commands that the state machine has already committed.
 final class DurableStore<Machine: DurableStateMachine>: DurableControl {
@@ -21,34 +21,31 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
     private var isInTransaction: Bool = false
     /// True if the state machine's metadata lacks cached replies that the replay needs for the session table.
     private var lacksReplies: Bool = false
+    /// True once the member has decided to rebuild files that were damaged before they had matched the log.
+    private var isGivenUp: Bool = false
+    private(set) var previousFiles: String?
 
-    /// Opens the state machine's files, or rebuilds them from the snapshot if that loses nothing.
-    /// - Parameters:
-    ///   - location: nil for a temporary directory.
-    ///   - restore: Fills an empty directory from the snapshot.
+    /// Opens the state machine; see ``DurableOpening/open(verify:restore:)``.
+    /// - Parameter location: nil for a temporary directory.
     init(
         at location: DurableLocation?, _ environment: Machine.Environment,
-        snapshot: ExecutionCount = ExecutionCount(), restore: (String) throws -> Void = { _ in }
+        snapshot: ExecutionCount = ExecutionCount(), verify: () -> RaftError? = { nil },
+        restore: (String) throws -> Void = { _ in }
     ) {
         isTemporary = location == nil
         (executed, last) = (snapshot, LogEnd(term: .zero, index: location?.snapshot ?? .zero))
         do {
             let directory: MachineDirectory = try MachineDirectory(in: location?.dataDirectory)
             self.directory = directory
-            if let location, try !directory.isReplaceable,
-                try keepFiles(in: directory, at: location, environment)
-            {
-                return
-            }
-            try directory.empty()
-            try restore(directory.path)
-            if let location {
-                // Restored files have no header, or that of another member. So the new header is synced before the
-                // marker is written, or a power cut could leave complete files that the member does not recognize.
-                try beginJournal(in: directory, at: location, environment)
-                try directory.markComplete()
-            }
-            machine = try Machine(directory: directory.path, environment)
+            let opened: DurableOpening<Machine>.Opened = try DurableOpening<Machine>(
+                directory: directory, location: location, environment: environment,
+                snapshot: snapshot
+            ).open(verify: verify, restore: restore)
+            (machine, journal) = (opened.machine, opened.journal)
+            (replayEnd, lacksReplies) = (opened.replayEnd, opened.lacksReplies)
+            previousFiles = directory.previousFiles
+        } catch let failure as OpeningFailure {
+            fail(failure.error, failure.fault)
         } catch {
             fail("open its state", error)
         }
@@ -56,59 +53,6 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
 
     // The state machine closes its files before their directory is removed.
     deinit { machine = nil }
-
-    /// Opens the existing files, or fails if they are not this cluster's.
-    /// - Returns: False if the snapshot contains all that the files do, and has to replace them.
-    @inline(never)
-    private func keepFiles(
-        in directory: MachineDirectory, at location: DurableLocation,
-        _ environment: Machine.Environment
-    ) throws -> Bool {
-        guard directory.isComplete else {
-            refuseFiles(
-                "may be incomplete, because \(DurableLocation.marker) is missing. If they are this member's "
-                    + "whole state, create that empty file in \(location.dataDirectory)")
-            return true
-        }
-        let found: Machine = try Machine(directory: directory.path, environment)
-        guard let header = DurableHeader(try found.metadata(for: 0)) else {
-            refuseFiles("have no intact record of their position in the log")
-            return true
-        }
-        guard header.cluster == location.cluster else {
-            refuseFiles(
-                "belong to cluster \(header.cluster), but the log to cluster \(location.cluster)")
-            return true
-        }
-        if header.executed != executed {
-            guard header.index > location.snapshot else { return false }
-            (replayEnd, lacksReplies) = (header.index, header.repliesAfter > executed.count)
-        }
-        (machine, journal) = (found, ReplyJournal(header))
-        return true
-    }
-
-    /// Commits the first header, and closes the state machine again.
-    @inline(never)
-    private func beginJournal(
-        in directory: MachineDirectory, at location: DurableLocation,
-        _ environment: Machine.Environment
-    ) throws {
-        let machine: Machine = try Machine(directory: directory.path, environment)
-        var header: DurableHeader = DurableHeader(
-            executed: executed, cluster: location.cluster, index: last.index,
-            repliesAfter: executed.count)
-        // Files that were restored from a snapshot may contain the metadata of the member that took the snapshot. Mark
-        // the replies which that member cached there for deletion.
-        if let other = DurableHeader(try machine.metadata(for: 0)) {
-            (header.oldestKey, header.firstKey, header.nextKey) = (
-                other.oldestKey, other.nextKey, other.nextKey
-            )
-        }
-        journal = ReplyJournal(header)
-        try machine.beginTransaction()
-        try machine.commit(metadata: [(0, header.encoded)])
-    }
 
     /// Calls the state machine and records any error that it throws. Returns nil if it fails now or has failed before.
     func attempt<Value>(to action: @autoclosure () -> String, _ body: (Machine) throws -> Value)
@@ -126,10 +70,8 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
 
     func checkForDamage(_ error: any Error) {
         guard let report = RaftError.damageReport(in: error) else { return }
-        // Files that have not been compared with the log yet may hold more than it does, so they cannot be given up.
-        guard machine != nil, replayEnd == nil else {
-            return refuseFiles("are damaged (\(report))")
-        }
+        // These files have just been restored, so another restore would not help.
+        guard machine != nil else { return refuseFiles("are damaged (\(report))") }
         fail(report, .damage)
     }
 
@@ -258,10 +200,21 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
 
     func noteSnapshot(at index: LogIndex) { journal?.noteSnapshot(at: index) }
 
+    // MARK: Rebuilds
+
+    var standing: FileStanding {
+        if isGivenUp { return .damaged }
+        return machine != nil && replayEnd == nil && failure?.code != .directoryUnusable
+            ? .matchedLog : .unchecked
+    }
+
     func invalidate() {
         // Files that the replay has not confirmed, or has refused, may hold more than the other members do. The next
-        // open compares them with the log again.
-        guard replayEnd == nil, failure?.code != .directoryUnusable else { return }
-        try? directory?.markReplaceable()
+        // open compares them with the log again. If they are damaged, it sets them aside.
+        if standing == .matchedLog {
+            try? directory?.markReplaceable()
+        } else if case .damage = fault {
+            isGivenUp = true
+        }
     }
 }

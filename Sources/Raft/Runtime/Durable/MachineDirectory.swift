@@ -53,6 +53,27 @@ final class MachineDirectory {
         try FileTree.empty(path)
     }
 
+    /// The path of the files that ``setAside()`` has kept; nil if there are none.
+    var previousFiles: String? {
+        dataDirectory.map { "\($0)/\(DurableLocation.previousName)" }.flatMap {
+            Files.exists($0) ? $0 : nil
+        }
+    }
+
+    /// Keeps the files in another directory, in place of those that were kept before. The state machine must be closed.
+    func setAside() throws(SystemError) {
+        guard let dataDirectory else { return }
+        let destination: String = "\(dataDirectory)/\(DurableLocation.previousName)"
+        try Files.makeDurableDirectory(destination)
+        try FileTree.empty(destination)
+        // A symbolic link or a mount point has to stay in place, so its files are copied.
+        if (try? Files.readLink(path)) != nil || (try? Files.rename(path, to: destination)) == nil {
+            try FileTree.copy(path, to: destination)
+            try FileTree.sync(destination)
+        }
+        try Files.syncDirectory(dataDirectory)
+    }
+
     /// Throws if the disk is nearly full, or if a test write to it fails.
     func checkDisk() throws {
         guard dataDirectory != nil else { return }

@@ -44,6 +44,9 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
         } then: { [self] stored in
             let now: Moment = node.moment
             if let stored { node.member.replica?.noteCommitted(stored, at: now) }
+            if let path = summary.previousFiles {
+                node.observe(.diskTrouble(DurableLocation.warning(aboutPreviousFiles: path)))
+            }
             node.lifecycle.finishLoading(
                 at: summary.visibleIndex, hasValueFiles: false, isOnDisk: false)
             node.containment.recorder?.reached(summary.visibleIndex)

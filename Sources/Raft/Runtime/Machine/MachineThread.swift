@@ -17,6 +17,8 @@ struct MachineSummary: Sendable {
     var canBeginSnapshot: Bool = false
     var isTakingSnapshot: Bool = false
     var snapshotFailure: RaftError?
+    /// The path of a durable state machine's files that the member has set aside.
+    var previousFiles: String?
     var failure: RaftError?
     var fault: DurableFault?
 }
@@ -65,6 +67,8 @@ final class MachineThread<Machine: StateMachine & ~Copyable>: @unchecked Sendabl
     private var failure: RaftError?
     /// The hash of the replicated state, cached when the state last changed.
     private var stateHash: UInt64?
+    /// What is known about a durable state machine's files, from its discarding until the next open.
+    private var standing: FileStanding = .unchecked
 
     /// The time budget of one job on the state machine's thread. A batch then ends with the current
     /// entry, so that its proposers and the reads need not wait longer.
@@ -113,11 +117,12 @@ final class MachineThread<Machine: StateMachine & ~Copyable>: @unchecked Sendabl
 
     private var abilities: Abilities { Abilities(machine: Machine.machineVersions) }
 
-    private func location(in cluster: ClusterID, snapshot: LogIndex) -> DurableLocation? {
+    private func location(in cluster: ClusterID, snapshot: LogEnd) -> DurableLocation? {
         guard let dataDirectory else { return nil }
-        return DurableLocation(dataDirectory: dataDirectory, cluster: cluster, snapshot: snapshot) {
-            self.isStopping.load(ordering: .relaxed)
-        }
+        return DurableLocation(
+            dataDirectory: dataDirectory, cluster: cluster, snapshot: snapshot.index,
+            isStopping: { self.isStopping.load(ordering: .relaxed) }, snapshotTerm: snapshot.term,
+            standing: exchange(&standing, with: .unchecked))
     }
 
     private func restore(_ saved: SavedState) throws(RaftError) -> Loaded {
@@ -128,7 +133,7 @@ final class MachineThread<Machine: StateMachine & ~Copyable>: @unchecked Sendabl
                 try Applier.restore(
                     saved, slot.environment, sessions: SessionLimits(), abilities: abilities,
                     steps: 256, values: nil,
-                    location: location(in: saved.cluster, snapshot: saved.origin.last.index)))
+                    location: location(in: saved.cluster, snapshot: saved.origin.last)))
         } catch {
             // A stop interrupts the restore of a durable state machine, which is not a failure.
             guard isStopping.load(ordering: .relaxed) else { throw error }
@@ -163,7 +168,10 @@ final class MachineThread<Machine: StateMachine & ~Copyable>: @unchecked Sendabl
     /// Destroys the state machine before a recovery.
     /// - Parameter isWrong: Whether other members have the right state, so that durable files may be deleted.
     func discard(isWrong: Bool) {
-        if isWrong, !slot.isEmpty { applier.durable?.invalidate() }
+        if !slot.isEmpty, let durable = applier.durable {
+            if isWrong { durable.invalidate() }
+            standing = durable.standing
+        }
         slot.clear()
     }
 
@@ -181,6 +189,7 @@ final class MachineThread<Machine: StateMachine & ~Copyable>: @unchecked Sendabl
             canBeginSnapshot: applier.machine.canBeginCapture,
             isTakingSnapshot: applier.capturing != nil,
             snapshotFailure: applier.durable?.snapshotFailure,
+            previousFiles: applier.durable?.previousFiles,
             failure: failure ?? applier.stateFailure, fault: applier.durable?.fault)
     }
 
