@@ -14,14 +14,14 @@ from cluster import compile_with_library, expect, free_ports, wait_until
 from sharded import expect_equal
 
 EXAMPLE = environment.REPOSITORY / "Examples/ReplicatedSQLite"
+ADAPTER = EXAMPLE / "Sources/rsqlite/Database.swift"
 
 
 def build(program, *sources):
-    """Compiles the example. Other sources replace its main.swift."""
+    """Compiles the example, or other sources that use SQLite as it does."""
     environment.require_packages(["libsqlite3-dev"])
-    own = [p for p in EXAMPLE.glob("Sources/*/*.swift") if not sources or p.stem != "main"]
     flags = ["-O", "-wmo", "-warnings-as-errors", "-I", EXAMPLE / "Sources/CSQLite"]
-    compile_with_library(program, *own, *sources, flags=flags)
+    compile_with_library(program, *(sources or ADAPTER.parent.glob("*.swift")), flags=flags)
     return program
 
 
@@ -65,9 +65,12 @@ class Member:
 
 
 class Cluster(contextlib.AbstractContextManager):
-    def __init__(self, program, directories, ports=None):
+    def __init__(self, program, directories, ports=None, query_seconds=30):
         self.program, self.acknowledged, self.sent = program, [], 0
-        self.env = os.environ | {"RSQLITE_PORTS": ",".join(map(str, ports or free_ports(6)))}
+        self.env = os.environ | {
+            "RSQLITE_PORTS": ",".join(map(str, ports or free_ports(6))),
+            "RSQLITE_QUERY_SECONDS": str(query_seconds),
+        }
         self.members = [Member(self, n, data) for n, data in enumerate(directories, 1)]
 
     def __enter__(self):
@@ -78,6 +81,11 @@ class Cluster(contextlib.AbstractContextManager):
         for member in self.members:
             member.process.kill()
             member.process.wait()
+
+    def connect_only_to(self, member):
+        """Gives later clients no other address. Members must not be started afterwards."""
+        ports = self.env["RSQLITE_PORTS"].split(",")
+        self.env["RSQLITE_PORTS"] = ",".join(ports[:3] + 3 * [ports[2 + member.id]])
 
     def call(self, *words):
         return subprocess.check_output([self.program, *words], env=self.env, text=True, timeout=60)

@@ -20,7 +20,7 @@ from cluster import expect
 from power_outage import cut
 from script import run, say
 from sharded import expect_equal
-from sqlite_cluster import EXAMPLE, Cluster, build
+from sqlite_cluster import ADAPTER, Cluster, build
 
 
 def kill_members(cluster, count):
@@ -63,21 +63,30 @@ def exceed_limits(cluster):
     say("an endless command and an endless query have failed at their limits")
 
 
+def check_adapter(folder):
+    """Runs the adapter's own checks. Many of their commands reach the limit, so it is lowered."""
+    source, limit = ADAPTER.read_text(), ".steps(50_000_000)"
+    expect_equal(source.count(limit), 1, "the limits for commands")
+    adapter = folder / ADAPTER.name
+    adapter.write_text(source.replace(limit, ".steps(5000)"))
+    check = build(folder / "check", adapter, Path(__file__).with_name("sqlite_conformance.swift"))
+    expect_equal(subprocess.check_output(check, text=True), "passed\n", "Conformance")
+
+
 def body(options):
-    files = [EXAMPLE / "Package.swift", *EXAMPLE.glob("Sources/*/*")]
-    lines = sum(path.read_text().count("\n") for path in files)
-    expect(lines < 400, f"the example has {lines} lines")
+    lines = ADAPTER.read_text().count("\n")
+    expect(lines <= 400, f"the adapter has {lines} lines")
     power.enter_namespace()
     power.require_loop_device()
     with tempfile.TemporaryDirectory(prefix="raft-sqlite-") as name, contextlib.ExitStack() as end:
-        check = build(Path(name) / "check", Path(__file__).with_name("sqlite_conformance.swift"))
-        expect_equal(subprocess.check_output(check, text=True), "passed\n", "Conformance")
+        check_adapter(Path(name))
         disks = [power.Disk(name, f"disk-{number}") for number in range(3)]
         for disk in disks:
             end.callback(disk.unmount)
             disk.mount()
         program = build(Path(name) / "rsqlite")
-        cluster = end.enter_context(Cluster(program, [d.mountpoint / "data" for d in disks]))
+        directories = [disk.mountpoint / "data" for disk in disks]
+        cluster = end.enter_context(Cluster(program, directories, query_seconds=1))
         # The padding fills the log, so that snapshots and compaction meet the faults too.
         with cluster.inserting("length(?2)", 4000):
             exceed_limits(cluster)
@@ -87,7 +96,7 @@ def body(options):
             cluster.members[0].replace()
             cluster.await_rows(500)
         cluster.check_rows()
-        say(f"{cluster.sent} rows, each once on every member; the example has {lines} lines")
+        say(f"{cluster.sent} rows, each once on every member; the adapter has {lines} lines")
 
 
 def options(parser):

@@ -25,49 +25,47 @@ struct SQLError: Error, CustomStringConvertible {
 }
 
 /// The replicated state: one SQLite database.
-final class Database: DurableStateMachine {
-    /// How long a statement may run. Pass the limits to the node as its `environment`.
+final class Database: ReadViewStateMachine {
+    /// The limits for queries, which may differ between members. Pass them as the node's `environment`.
     struct Limits {
-        /// The steps of SQLite's virtual machine after which a command fails and is undone.
-        ///
-        /// A clock would stop the command on some members only. The steps are the same on all members
-        /// if they have the same version and build options of SQLite. They also need the same limit.
-        var commandSteps: Int = 50_000_000
         /// The time after which a query fails. A query changes nothing, so it can use the clock.
-        var queryTime: Duration = .seconds(1)
+        var queryTime: Duration = .seconds(30)
+        /// The size of SQLite's write-ahead log above which a query fails while others are running.
+        var walBytes: Int = 1 << 30
+    }
+
+    static let machineVersions: ClosedRange<MachineVersion> = 1...2
+
+    /// Returns the limit at which a command fails and is undone. Version 1 has none.
+    ///
+    /// The limit decides a command's result, so it must be the same on all members and in every replay
+    /// of the log. To change it, add a machine version.
+    private static func commandLimit(in version: MachineVersion) -> Limit? {
+        version >= 2 ? .steps(50_000_000) : nil
     }
 
     private let limits: Limits
+    private let path: String
     private let connection: Connection
-    /// It stays open, because closing any descriptor of a file would release SQLite's locks.
-    private let file: FileHandle
-    /// Exists while a snapshot reads the database file.
-    private weak var snapshotReader: FileHandle?
     /// The commands that have succeeded in the open transaction.
     private var uncommitted: [Statement] = []
 
     init(directory: String, _ limits: Limits) throws {
-        self.limits = limits
-        connection = try Connection(path: "\(directory)/main.db")
+        (self.limits, path) = (limits, "\(directory)/main.db")
+        connection = try Connection(path: path)
         connection.disableNondeterministicFunctions()
         // The Raft log is synced, so a transaction only has to be atomic.
-        for setting in ["locking_mode=EXCLUSIVE", "journal_mode=WAL", "synchronous=NORMAL"] {
-            try connection.run("PRAGMA \(setting)")
-        }
+        try connection.run("PRAGMA journal_mode=WAL")
+        try connection.run("PRAGMA synchronous=NORMAL")
         try connection.run(
             "CREATE TABLE IF NOT EXISTS raft_metadata (key INTEGER PRIMARY KEY, value)")
-        file = try FileHandle(forReadingFrom: URL(filePath: "\(directory)/main.db"))
     }
 
-    func beginTransaction() throws {
-        // Without checkpoints, changes stay in SQLite's own log, and the file does not change.
-        try connection.run("PRAGMA wal_autocheckpoint=\(snapshotReader == nil ? 1000 : 0)")
-        try connection.run("BEGIN")
-    }
+    func beginTransaction() throws { try connection.run("BEGIN") }
 
-    func apply(_ command: Statement, _: ApplyContext) throws -> Reply {
+    func apply(_ command: Statement, _ context: ApplyContext) throws -> Reply {
         var reply: Reply = Reply()
-        let limit: Limit = .steps(limits.commandSteps)
+        let limit: Limit? = Self.commandLimit(in: context.version)
         try connection.run("SAVEPOINT command")
         do {
             reply.rows = try connection.runForClient(command, limit: limit)
@@ -78,7 +76,7 @@ final class Database: DurableStateMachine {
                 // When SQLite interrupts a write, it rolls back the whole transaction. Members group
                 // commands into transactions differently, so the earlier ones must run again.
                 try connection.run("BEGIN")
-                for earlier in uncommitted { try connection.runForClient(earlier, limit: limit) }
+                for earlier in uncommitted { try connection.runForClient(earlier, limit: nil) }
                 return reply
             }
             try connection.run("ROLLBACK TO command")
@@ -104,11 +102,9 @@ final class Database: DurableStateMachine {
     }
 
     func snapshot() throws -> SnapshotParts {
-        try connection.run("PRAGMA wal_checkpoint(TRUNCATE)")
-        let reader: FileHandle = FileHandle(fileDescriptor: file.fileDescriptor)
-        snapshotReader = reader
-        try reader.seek(toOffset: 0)
-        return { try reader.read(upToCount: 1 << 20).map(Array.init) }
+        // This syncs the files, so that a power cut does not leave them older than the snapshot.
+        try connection.run("PRAGMA wal_checkpoint(PASSIVE)")
+        return try DatabaseCopy(of: openReader(), at: "\(path).copy").nextPart
     }
 
     static func restore(_ nextPart: SnapshotParts, into directory: String, _: Limits) throws {
@@ -119,19 +115,85 @@ final class Database: DurableStateMachine {
         try writer.close()
     }
 
-    func select(_ statement: Statement) throws -> Reply {
-        try connection.run("PRAGMA query_only=ON")
-        defer { _ = try? connection.run("PRAGMA query_only=OFF") }
-        return Reply(rows: try connection.runForClient(statement, limit: .time(limits.queryTime)))
+    func makeReadView() throws -> ReadView {
+        // SQLite reuses its log only at a moment without readers. If queries always overlapped, the
+        // log would fill the disk.
+        let size: Int? = try URL(filePath: "\(path)-wal").resourceValues(forKeys: [.fileSizeKey])
+            .fileSize
+        if let size, size > limits.walBytes,
+            try connection.run("PRAGMA wal_checkpoint(TRUNCATE)").first?.first != "0"
+        {
+            throw SQLError(description: "the write-ahead log is too long; repeat the query later")
+        }
+        return ReadView(connection: try openReader(), limit: .time(limits.queryTime))
+    }
+
+    static func interrupt(_ view: ReadView) { sqlite3_interrupt(view.connection.handle) }
+
+    /// Opens a connection that keeps seeing the state as of the last commit.
+    private func openReader() throws -> Connection {
+        let reader: Connection = try Connection(path: path, flags: SQLITE_OPEN_READONLY)
+        try reader.run("BEGIN")
+        // A transaction fixes its version of the database only at its first read.
+        try reader.run("SELECT 1 FROM raft_metadata LIMIT 1")
+        return reader
+    }
+
+    /// A fixed version of the database, for one thread at a time. Any thread may interrupt it.
+    struct ReadView: @unchecked Sendable {
+        fileprivate let connection: Connection
+        fileprivate let limit: Limit
+
+        func select(_ statement: Statement) throws -> Reply {
+            Reply(rows: try connection.runForClient(statement, limit: limit))
+        }
+    }
+}
+
+/// Copies a reader's version of the database to a file, and then returns the parts of that file.
+private final class DatabaseCopy {
+    private let url: URL
+    private let file: FileHandle
+    /// SQLite's backup and its connections, until the file is complete.
+    private var backup: (handle: OpaquePointer, source: Connection, target: Connection)?
+
+    init(of source: Connection, at path: String) throws {
+        url = URL(filePath: path)
+        try Data().write(to: url)
+        file = try FileHandle(forReadingFrom: url)
+        let target: Connection = try Connection(path: path)
+        try target.run("PRAGMA journal_mode=OFF")
+        try target.run("PRAGMA synchronous=OFF")
+        guard let handle = sqlite3_backup_init(target.handle, "main", source.handle, "main") else {
+            throw RaftError(.inputOutput, String(cString: sqlite3_errmsg(target.handle)))
+        }
+        backup = (handle, source, target)
+    }
+
+    deinit {
+        sqlite3_backup_finish(backup?.handle)
+        try? FileManager.default.removeItem(at: url)
+    }
+
+    /// The parts are empty until the file is complete, so that commands can run between the steps.
+    func nextPart() throws -> [UInt8]? {
+        guard let backup else { return try file.read(upToCount: 1 << 20).map(Array.init) }
+        if sqlite3_backup_step(backup.handle, 256) != SQLITE_OK {
+            self.backup = nil
+            try withExtendedLifetime(backup) {
+                _ = try backup.target.check(sqlite3_backup_finish(backup.handle))
+            }
+        }
+        return []
     }
 }
 
 /// A thin wrapper of SQLite's C API.
 private final class Connection {
-    private var handle: OpaquePointer?
+    private(set) var handle: OpaquePointer?
 
-    init(path: String) throws {
-        try check(sqlite3_open(path, &handle))
+    init(path: String, flags: Int32 = SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE) throws {
+        try check(sqlite3_open_v2(path, &handle, flags, nil))
         sqlite3_limit(handle, SQLITE_LIMIT_LENGTH, 256 << 20)
     }
 
@@ -171,7 +233,7 @@ private final class Connection {
     }
 
     @discardableResult
-    private func check(_ code: Int32, _ limit: Limit? = nil) throws -> Int32 {
+    func check(_ code: Int32, _ limit: Limit? = nil) throws -> Int32 {
         if [SQLITE_OK, SQLITE_ROW, SQLITE_DONE].contains(code) { return code }
         if code == SQLITE_INTERRUPT, let limit {
             throw SQLError(description: "the statement exceeded its limit of \(limit)")
@@ -250,7 +312,7 @@ extension Connection {
     }
 
     @discardableResult
-    func runForClient(_ statement: Statement, limit: Limit) throws -> [[String?]] {
+    func runForClient(_ statement: Statement, limit: Limit?) throws -> [[String?]] {
         // `OR ROLLBACK` would undo the other commands of the transaction. An exhausted
         // `AUTOINCREMENT` would look like a full disk, and stop all members.
         if let word = ["ROLLBACK", "AUTOINCREMENT"].first(where: {

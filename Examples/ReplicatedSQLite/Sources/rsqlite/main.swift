@@ -12,13 +12,17 @@ let usage: String = """
            rsqlite execute|query SQL [ARG]…   run one statement
            rsqlite load SQL                   execute it for each line of tab-separated input
     RSQLITE_PORTS lists three peer ports and three client ports on 127.0.0.1.
+    RSQLITE_QUERY_SECONDS is the time limit of a query, 30 by default.
     """
-let addresses: [String] =
-    (ProcessInfo.processInfo.environment["RSQLITE_PORTS"] ?? "7701,7702,7703,7711,7712,7713").split(
-        separator: ","
-    ).map { "127.0.0.1:\($0)" }
-let select: RaftQuery<Durable<Database>, Statement, Reply> = RaftQuery(
-    "select", throwing: { try $0.machine.select($1) })
+let variables: [String: String] = ProcessInfo.processInfo.environment
+let addresses: [String] = (variables["RSQLITE_PORTS"] ?? "7701,7702,7703,7711,7712,7713")
+    .split(separator: ",").map { "127.0.0.1:\($0)" }
+let queryTime: Duration = .seconds(variables["RSQLITE_QUERY_SECONDS"].flatMap { UInt16($0) } ?? 30)
+
+// A client needs only these types, and not the database.
+typealias API = RemoteDurableMachine<Statement, Reply>
+let select: RaftQuery<API, Statement, Reply> = API.query(
+    "select", argument: Statement.self, answer: Reply.self)
 
 func log(_ text: String) { FileHandle.standardError.write(Data("\(text)\n".utf8)) }
 
@@ -38,18 +42,33 @@ func runMember(_ number: Int, in directory: String, joining: Bool = false) async
     var configuration: NodeConfiguration = NodeConfiguration(member: number, of: peers)
     if joining { configuration = try await transport.join(through: peers, in: files) }
     configuration.options.windowBytes = 16 << 20
+    var options: ClientServiceOptions = ClientServiceOptions()
+    options.clientAddress = { [addresses] peer in
+        peers.firstIndex(of: peer.address).map { addresses[$0 + 3] }
+    }
+    let query: RaftQuery<Durable<Database>, Statement, Reply> = RaftQuery(
+        implementing: select, viewOf: Database.self
+    ) { view, statement, _ in
+        let label: String = String(statement.sql.prefix(60)).debugDescription
+        log("\(number): query started sql=\(label)")
+        defer { log("\(number): query ended sql=\(label)") }
+        return try view.select(statement)
+    }
     try await RaftNode<Durable<Database>>.with(
-        configuration, environment: Database.Limits(), transport: transport, fileSystem: files,
-        observe: { log("\(number): \($0)") }
-    ) { node in
-        try await ClientService(node, listen: addresses[number + 2], secret: nil, queries: [select])
-            .run()
+        configuration, environment: Database.Limits(queryTime: queryTime), transport: transport,
+        fileSystem: files, observe: { log("\(number): \($0)") }
+    ) { [options] node in
+        try await ClientService(
+            node, listen: addresses[number + 2], secret: nil, queries: [query], options: options
+        ).run()
     }
 }
 
 func runClient(_ command: String, _ statement: Statement) async throws {
-    let client: RaftClient<Durable<Database>> = try RaftClient(Array(addresses[3...]))
-    if command == "query" { return try await show(client.query(select, statement)) }
+    let client: RaftClient<API> = try RaftClient(Array(addresses[3...]))
+    if command == "query" {
+        return try await show(client.query(select, statement, timeout: queryTime + .seconds(10)))
+    }
     if command == "execute" { return try await show(client.propose(statement).output) }
     try await withThrowingTaskGroup { tasks in
         for (count, line) in AnyIterator({ readLine() }).enumerated() {
