@@ -4,6 +4,7 @@
 /// match.
 struct DurableLocation: Sendable {
     let dataDirectory: String
+    var volume: any MachineVolume = POSIXMachineVolume()
     let cluster: ClusterID
     /// The index of the snapshot that the member starts from. It applies the log entries after that index.
     let snapshot: LogIndex

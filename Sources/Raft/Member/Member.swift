@@ -254,7 +254,7 @@ extension Member {
 
     /// True if the replica may have output for the driver, or readiness has yet to be reported. If false, the driver
     /// can skip ``takeOutput(at:)``.
-    mutating func hasOutput() -> Bool { !isReady || replica?.hasOutput() == true }
+    package mutating func hasOutput() -> Bool { !isReady || replica?.hasOutput() == true }
 
     /// Takes the replica's pending output; nil if there is no replica.
     package mutating func takeOutput(at now: Moment) -> ReplicaOutput? {

@@ -24,7 +24,7 @@ extension RaftNode where Machine: ~Copyable {
             return try BackupWriter(file: path)
         }
         var index = try await snapshot(consistency, timeout: timeout)
-        for _ in 0..<Self.maximumAttempts {
+        for _ in 0..<SnapshotWait.maximumAttempts {
             if try await copySnapshot(at: index, to: writer) {
                 return try await writing { () throws(RaftError) in try writer.commit() }
             }
@@ -54,36 +54,21 @@ extension RaftNode where Machine: ~Copyable {
     ) async throws(BackupError) -> LogIndex {
         let replayEnd: LogIndex?
         do throws(ReadError) {
-            replayEnd = try await read(consistency, timeout: timeout) {
-                Machine._durable?.control($0).replayEnd
-            }
+            replayEnd = try await read(consistency, timeout: timeout) { $0.durableReplayEnd }
         } catch {
             throw .unavailable(error)
         }
-        var status = await status()
-        // A durable state machine can take a snapshot only once the replay has reached its files. If the log lacks
-        // those entries, that needs a leader.
-        while let replayEnd, status.appliedIndex < replayEnd {
-            guard status.commitIndex >= replayEnd else { throw .unavailable(.unavailable) }
-            status = try await nextStatus()
-        }
-        let wanted = status.appliedIndex
-        guard wanted > .zero else { throw .unavailable(.unavailable) }
-        var attempts = 0
-        while status.snapshotIndex < wanted {
-            if !status.isTakingSnapshot {
-                attempts += 1
-                guard attempts <= Self.maximumAttempts else { throw .snapshotFailed }
-                takeSnapshot()
+        var wait: SnapshotWait = SnapshotWait(replayEnd: replayEnd)
+        var status: NodeStatus = await status()
+        while true {
+            switch try wait.next(after: status) {
+            case .wait: break
+            case .request: takeSnapshot()
+            case .done(let index): return index
             }
             status = try await nextStatus()
         }
-        return status.snapshotIndex
     }
-
-    /// How often to try to take or copy a snapshot. A member abandons a snapshot if too much of the
-    /// state changes while it is written.
-    private static var maximumAttempts: Int { 5 }
 
     /// Returns the status after a short pause. A snapshot can end without an event, so callers poll.
     private func nextStatus() async throws(BackupError) -> NodeStatus {

@@ -8,7 +8,7 @@ internal import SwiftRaftPlatform
 /// runs no handler, so until the node has caught up, that memory is a mapping of the file. The
 /// mapping then ends, because a store to a mapped file can block on the disk. A command that gets
 /// the node killed later does so again during the next catch-up, and is recorded then.
-final class CrashRecorder: @unchecked Sendable {
+final class CrashRecorder: ApplyRecorder, @unchecked Sendable {
     private let note: CrashNote
     /// True while the running command's position is kept in a mapping of the crash file, so that it survives `SIGKILL`.
     private(set) var isMapped: Bool = true

@@ -35,7 +35,7 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
         isTemporary = location == nil
         (executed, last) = (snapshot, LogEnd(term: .zero, index: location?.snapshot ?? .zero))
         do {
-            let directory: MachineDirectory = try MachineDirectory(in: location?.dataDirectory)
+            let directory: MachineDirectory = try MachineDirectory(at: location)
             self.directory = directory
             let opened: DurableOpening<Machine>.Opened = try DurableOpening<Machine>(
                 directory: directory, location: location, environment: environment,

@@ -8,70 +8,73 @@ internal import SwiftRaftPlatform
 /// object.
 final class MachineDirectory {
     let path: String
+    /// Whether the library has finished creating the files, and has not given them up since.
+    private(set) var isComplete: Bool = false
     private let dataDirectory: String?
+    private let volume: any MachineVolume
 
-    init(in dataDirectory: String?) throws(SystemError) {
-        if let dataDirectory {
-            path = "\(dataDirectory)/\(DurableLocation.name)"
+    /// - Parameter location: nil for a temporary directory.
+    init(at location: DurableLocation?) throws {
+        (dataDirectory, volume) = (
+            location?.dataDirectory, location?.volume ?? POSIXMachineVolume()
+        )
+        if let location {
+            path = "\(location.dataDirectory)/\(DurableLocation.name)"
         } else {
             path = try FileTree.makeTemporary()
         }
-        self.dataDirectory = dataDirectory
+        isComplete = try has(DurableLocation.marker)
     }
 
     deinit { if dataDirectory == nil { FileTree.discard(path) } }
 
-    /// Whether the library has finished creating the files, and has not given them up since.
-    var isComplete: Bool { hasMarker(DurableLocation.marker) }
-
     /// Whether there are no files, or only files that the library has marked for deletion.
     var isReplaceable: Bool {
-        get throws(SystemError) {
+        get throws {
             // Release 0.4.0 ignores the second marker, so both can exist after a rollback.
-            if !isComplete, hasMarker(DurableLocation.replaceableMarker) { return true }
-            guard Files.exists(path) else { return true }
-            return try Files.list(path).allSatisfy { $0 == "lost+found" }
+            if !isComplete, try has(DurableLocation.replaceableMarker) { return true }
+            guard try has(DurableLocation.name) else { return true }
+            return try volume.list(path).allSatisfy { $0 == "lost+found" }
         }
     }
 
     /// Syncs the files, and then marks them as complete. The state machine must be closed.
-    func markComplete() throws(SystemError) {
-        try FileTree.sync(path)
+    func markComplete() throws {
+        try volume.syncTree(path)
         try replaceMarker(DurableLocation.replaceableMarker, by: DurableLocation.marker)
+        isComplete = true
     }
 
     /// Allows the deletion of the files. The caller must know another source of all that they contain.
-    func markReplaceable() throws(SystemError) {
+    func markReplaceable() throws {
         try replaceMarker(DurableLocation.marker, by: DurableLocation.replaceableMarker)
+        isComplete = false
     }
 
     /// Deletes the files, under the same condition as ``markReplaceable()``.
-    func empty() throws(SystemError) {
+    func empty() throws {
         guard dataDirectory != nil else { return }
         try markReplaceable()
-        try Files.makeDurableDirectory(path)
-        try FileTree.empty(path)
+        try volume.makeDurableDirectory(path)
+        try volume.emptyTree(path)
     }
 
     /// The path of the files that ``setAside()`` has kept; nil if there are none.
     var previousFiles: String? {
-        dataDirectory.map { "\($0)/\(DurableLocation.previousName)" }.flatMap {
-            Files.exists($0) ? $0 : nil
+        guard let dataDirectory, (try? has(DurableLocation.previousName)) == true else {
+            return nil
         }
+        return "\(dataDirectory)/\(DurableLocation.previousName)"
     }
 
     /// Keeps the files in another directory, in place of those that were kept before. The state machine must be closed.
-    func setAside() throws(SystemError) {
+    func setAside() throws {
         guard let dataDirectory else { return }
         let destination: String = "\(dataDirectory)/\(DurableLocation.previousName)"
-        try Files.makeDurableDirectory(destination)
-        try FileTree.empty(destination)
-        // A symbolic link or a mount point has to stay in place, so its files are copied.
-        if (try? Files.readLink(path)) != nil || (try? Files.rename(path, to: destination)) == nil {
-            try FileTree.copy(path, to: destination)
-            try FileTree.sync(destination)
-        }
-        try Files.syncDirectory(dataDirectory)
+        try volume.makeDurableDirectory(destination)
+        try volume.emptyTree(destination)
+        try volume.moveTree(path, to: destination)
+        try volume.syncDirectory(dataDirectory)
     }
 
     /// Throws if the disk is nearly full, or if a test write to it fails.
@@ -79,29 +82,25 @@ final class MachineDirectory {
         guard dataDirectory != nil else { return }
         // A failed transaction may have returned its space, so a disk that is nearly full counts as full. A file system
         // without a size, such as ramfs, reports a capacity of 0.
-        let (capacity, freeBytes): (Int, Int) = try Files.space(at: path)
-        guard capacity == 0 || freeBytes >= 64 << 20 else {
-            throw RaftError(.noSpace, "only \(freeBytes) bytes are free in \(path)")
+        let space: FileSystemSpace = try volume.space(at: path)
+        guard space.capacity == 0 || space.freeBytes >= 64 << 20 else {
+            throw RaftError(.noSpace, "only \(space.freeBytes) bytes are free in \(path)")
         }
-        let name: String = "\(path)/.raft-disk-check"
-        let file: FileDescriptor = try Files.open(name, [.write, .create])
-        defer { file.close() }
-        try Files.unlink(name)
-        try Files.pwrite(file, [UInt8](repeating: 0xFF, count: 1 << 20), at: 0)
-        try Files.fsync(file)
+        try volume.testWrite(in: path)
     }
 
-    private func hasMarker(_ name: String) -> Bool {
-        dataDirectory.map { Files.exists("\($0)/\(name)") } ?? false
+    /// Whether the data directory has an entry. A disk error is thrown, so that it cannot pass for missing files.
+    private func has(_ name: String) throws -> Bool {
+        try dataDirectory.map { try volume.list($0).contains(name) } ?? false
     }
 
-    private func replaceMarker(_ old: String, by new: String) throws(SystemError) {
+    private func replaceMarker(_ old: String, by new: String) throws {
         guard let dataDirectory else { return }
-        if hasMarker(old) {
-            try Files.rename("\(dataDirectory)/\(old)", to: "\(dataDirectory)/\(new)")
+        if try has(old) {
+            try volume.rename("\(dataDirectory)/\(old)", to: "\(dataDirectory)/\(new)")
         } else {
-            try Files.open("\(dataDirectory)/\(new)", [.write, .create]).close()
+            try volume.createFile("\(dataDirectory)/\(new)")
         }
-        try Files.syncDirectory(dataDirectory)
+        try volume.syncDirectory(dataDirectory)
     }
 }

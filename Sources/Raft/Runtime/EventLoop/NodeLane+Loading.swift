@@ -12,7 +12,7 @@ extension NodeLane where Machine: ~Copyable {
         if let blocking {
             lifecycle.discard(at: blocking.summary.index)
             blocking.abandon(because: .unavailable)
-            let isWrong: Bool = exchange(&member.isStateWrong, with: false)
+            let isWrong: Bool = member.takeIsStateWrong()
             blocking.thread.perform { blocking.thread.discard(isWrong: isWrong) }
             return
         }
@@ -45,19 +45,6 @@ extension NodeLane where Machine: ~Copyable {
         containment.recorder?.reached(applier.index)
         restartHistory()
         if let notify = observers.notify { look(notify) }
-    }
-
-    /// Stops the member or rebuilds its state, after a state machine on its own thread has failed.
-    /// - Parameter fault: The cause; nil unless a durable state machine has reported the failure.
-    func machineFailed(_ error: RaftError, _ fault: DurableFault?) {
-        switch fault {
-        case .member: member.fail(error)
-        case .command(let position):
-            containment.recorder?.blame(position)
-            member.fail(error)
-        case .damage: member.repairMachineFiles(after: error)
-        case .replacedFiles, nil: member.couldNotApply(error)
-        }
     }
 
     /// Restarts the command history at the next entry that begins, if recording is on and a state machine is loaded.

@@ -152,7 +152,7 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
             location: fileSystem.location, random: SplitMix64(seed: SystemRandom.uint64()),
             secret: SystemRandom.uint64())
         member.inspector = CommandInspector(Machine.self)
-        member.rebuildLimit.isDurable = Machine._durable != nil
+        member.isDurable = Machine._durable != nil
         member.advertisedAddress = addressed?.advertisedAddress
     }
 

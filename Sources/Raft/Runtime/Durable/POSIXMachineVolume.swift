@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import SwiftRaftPlatform
+
+/// The operating system's files, as a ``MachineVolume``.
+struct POSIXMachineVolume: MachineVolume {
+    func list(_ directory: String) throws -> [String] { try Files.list(directory) }
+
+    func createFile(_ path: String) throws { try Files.open(path, [.write, .create]).close() }
+
+    func rename(_ path: String, to newPath: String) throws { try Files.rename(path, to: newPath) }
+
+    func makeDurableDirectory(_ path: String) throws { try Files.makeDurableDirectory(path) }
+
+    func syncDirectory(_ path: String) throws { try Files.syncDirectory(path) }
+
+    func syncTree(_ directory: String) throws { try FileTree.sync(directory) }
+
+    func emptyTree(_ directory: String) throws { try FileTree.empty(directory) }
+
+    func moveTree(_ directory: String, to destination: String) throws {
+        // A symbolic link or a mount point has to stay in place, so its files are copied.
+        if (try? Files.readLink(directory)) != nil
+            || (try? Files.rename(directory, to: destination)) == nil
+        {
+            try FileTree.copy(directory, to: destination)
+            try FileTree.sync(destination)
+        }
+    }
+
+    func space(at directory: String) throws -> FileSystemSpace {
+        let (capacity, freeBytes): (Int, Int) = try Files.space(at: directory)
+        return FileSystemSpace(capacity: capacity, freeBytes: freeBytes)
+    }
+
+    func testWrite(in directory: String) throws {
+        let name: String = "\(directory)/.raft-disk-check"
+        let file: FileDescriptor = try Files.open(name, [.write, .create])
+        defer { file.close() }
+        try Files.unlink(name)
+        try Files.pwrite(file, [UInt8](repeating: 0xFF, count: 1 << 20), at: 0)
+        try Files.fsync(file)
+    }
+}
