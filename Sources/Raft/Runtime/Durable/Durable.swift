@@ -68,7 +68,9 @@ public final class Durable<Machine: DurableStateMachine>: StateMachine {
         let executed: ExecutionCount = try ExecutionCount(from: &reader)
         let store: DurableStore<Machine> = DurableStore(
             at: location, environment, snapshot: executed
-        ) { directory in
+        ) {
+            nil
+        } restore: { directory in
             try Machine.restore(
                 {
                     try location?.checkStop()
