@@ -5,6 +5,7 @@ import SwiftRaftPlatform
 import Testing
 
 private protocol Scheduling: Sendable { static var value: ApplyScheduling { get } }
+private enum Stepped: Scheduling { static let value: ApplyScheduling = .stepped }
 private enum Timed: Scheduling { static let value: ApplyScheduling = .timed }
 private enum Blocking: Scheduling { static let value: ApplyScheduling = .blocking }
 
@@ -31,9 +32,14 @@ private struct RestoreReporter<Mode: Scheduling>: StateMachine {
 }
 
 @Suite(.timeLimit(.minutes(1))) struct `A host on which four groups restore snapshots` {
-    @Test(arguments: [false, true])
-    func `starts, restores and backs up its other groups`(isBlocking: Bool) async throws {
-        if isBlocking { try await check(Blocking.self) } else { try await check(Timed.self) }
+    @Test(arguments: [ApplyScheduling.stepped, .timed, .blocking])
+    func `starts, restores and backs up its other groups`(scheduling: ApplyScheduling) async throws
+    {
+        switch scheduling {
+        case .stepped: try await check(Stepped.self)
+        case .timed: try await check(Timed.self)
+        case .blocking: try await check(Blocking.self)
+        }
     }
 
     private func check<Mode: Scheduling>(_: Mode.Type) async throws {

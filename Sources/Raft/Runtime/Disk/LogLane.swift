@@ -51,11 +51,9 @@ final class LogLane: Sendable {
             times.withLock { $0.add(Interval(nanoseconds: end - start)) }
         }
         if let pools {
-            var pooledBody: @Sendable (inout [Job]) -> Void = body
-            if pools.addsThreadForRestore { pooledBody = { pools.run(&$0, in: fileSystem, body) } }
             let pooled: PooledWorker<Job> = PooledWorker(
-                pool: pools.log, capacity: 1 << 16, offload: { pools.offload($0) }, body: pooledBody
-            )
+                pool: pools.log, capacity: 1 << 16, offload: { pools.offload($0) },
+                body: { pools.run(&$0, in: fileSystem, body) })
             worker = pooled
             enqueue = { pooled.submit($0) }
         } else if fileSystem is InMemoryFileSystem {

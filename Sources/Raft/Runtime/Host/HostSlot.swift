@@ -14,15 +14,9 @@ final class HostSlot: Sendable {
 
     /// Registers a node's transport with its host, which reserves the group id for that node.
     /// - Throws: `.invalidConfiguration` if the group already has a node on this host.
-    init(
-        _ transport: GroupTransport, router: HostRouter, threads: HostThreads,
-        scheduling: ApplyScheduling
-    ) throws(RaftError) {
+    init(_ transport: GroupTransport, router: HostRouter, threads: HostThreads) throws(RaftError) {
         try router.add(transport, runningOn: threads.loops)
-        var pools: DiskPools = threads.disk
-        // A stepped state machine does not wait for anything, so more threads would only compete for the CPUs.
-        pools.addsThreadForRestore = scheduling != .stepped
-        diskPools = pools
+        diskPools = threads.disk
         group = transport.group
         self.router = router
         self.threads = Locked(threads)

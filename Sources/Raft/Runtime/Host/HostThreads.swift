@@ -25,8 +25,6 @@ struct DiskPools: Sendable {
     let log = ThreadPool(name: "raft-log", threads: 8)
     /// Reads old entries, prepares segments, and writes and loads snapshots.
     let background = ThreadPool(name: "raft-reader", threads: 4)
-    /// Whether the background pool gets an extra thread while this group restores a snapshot. Each node has its own copy.
-    var addsThreadForRestore: Bool = false
     private let valuePool: Locked<ThreadPool?> = Locked(nil)
 
     /// Reads and writes value files, which must not wait behind snapshots. Its threads start at the first use.

@@ -117,8 +117,7 @@ public final class RaftHost: Sendable {
         let configuration = try Self.adapt(configuration, to: group)
         let (threads, outbox) = try startThreads()
         let transport = GroupTransport(group: group, outbox: outbox)
-        let slot = try HostSlot(
-            transport, router: router, threads: threads, scheduling: Machine.applyScheduling)
+        let slot = try HostSlot(transport, router: router, threads: threads)
         let loop = EventLoop(name: "raft-group-\(group.rawValue)", pool: threads.loops)
         loop.add(transport, phase: .collect)
         return RaftNode(
