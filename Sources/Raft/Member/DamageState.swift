@@ -30,6 +30,8 @@ struct DamageState: Sendable {
     var postponed: (job: LogReader.SnapshotJob, until: MonotonicTime)?
     /// How often this run has rebuilt a durable state machine's files because they were damaged.
     var machineRepairs: Int = 0
+    /// True from the start of such a rebuild until the member has loaded its state again.
+    var isRepairingMachine: Bool = false
 
     static var maximumInbox: Int { 1024 }
     /// If the damage returns this often, it is in the disk or in the snapshot, and another rebuild would not help.
@@ -42,6 +44,7 @@ struct DamageState: Sendable {
         // replaced the log.
         fileChecks = (0, 0)
         completedIndex = completedIndex ?? logEnd
+        if exchange(&isRepairingMachine, with: false) { health.repairedCount += 1 }
     }
 }
 

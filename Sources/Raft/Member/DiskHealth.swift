@@ -2,7 +2,7 @@
 
 /// What a member has verified of its files, and what it has found and repaired, since it started.
 ///
-/// A *finding* is one damaged value, snapshot file or log segment.
+/// A *finding* is one damaged value, snapshot file or log segment, or one report of damage by a ``DurableStateMachine``.
 public struct DiskHealth: Hashable, Sendable {
     /// The part of the current scrub (a check of all files for damage) that is done, in percent, or `nil` if none is
     /// running or requested.
@@ -15,7 +15,7 @@ public struct DiskHealth: Hashable, Sendable {
     public var scrubAge: Interval = Interval(nanoseconds: 0)
     /// The number of bytes that scrubs have read.
     public var scrubbedBytes: Int = 0
-    /// The number of damaged values, snapshot files and log segments that were found.
+    /// The number of findings.
     public var foundCount: Int = 0
     /// The number of damaged values and files that were repaired, or that the member no longer needs.
     public var repairedCount: Int = 0

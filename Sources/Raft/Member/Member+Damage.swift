@@ -18,6 +18,7 @@ extension Member {
             health.unrepairedCount += replacement.hasFailed ? replacement.findingCount : 0
             health.repairingCount += replacement.hasFailed ? 0 : replacement.findingCount
         }
+        health.repairingCount += damage.isRepairingMachine ? 1 : 0
         health.unrepairedCount += damage.unwrittenFiles
         scrub.describe(in: &health, at: now)
         return health

@@ -63,6 +63,7 @@ extension Member {
     /// has not helped, the member keeps them and stops.
     mutating func repairMachineFiles(after error: RaftError) {
         let path: String = "\(location)/\(DurableLocation.name)"
+        damage.health.foundCount += 1
         guard replica?.hasOnlyState() == false else {
             return fail(
                 .keepingFiles(
@@ -77,6 +78,7 @@ extension Member {
                 ))
         }
         damage.machineRepairs += 1
+        damage.isRepairingMachine = true
         isStateWrong = true
         couldNotApply(
             RaftError(

@@ -196,11 +196,16 @@ struct DurableFaultTests {
             try await findDamage(on: node)
             try await waitUntil { (try? await node.rows) == [1] }
             #expect(counts.restored == repairs)
+            let disk = await node.status().disk
+            #expect((disk.foundCount, disk.repairedCount) == (repairs, repairs))
+            #expect(disk.repairingCount == 0)
         }
         try await findDamage(on: node)
         _ = try? await node.rows
         let error = try await group.failureOfStop(victim)
         #expect(error?.message.contains("damaged again after 2 rebuilds") == true)
+        let disk = await node.status().disk
+        #expect((disk.foundCount, disk.repairedCount) == (3, 2))
         for member in 1...3 { try await group.stop(member) }
     }
 
