@@ -22,7 +22,7 @@ extension Configuration {
     /// - Parameters:
     ///   - voters: One to nine members.
     ///   - learners: Members that are not voters.
-    @available(*, deprecated, message: "read RaftNode.configuration, or call changeMembers")
+    @available(*, deprecated, message: "read NodeStatus.configuration, or call changeMembers")
     public init(voters: [MemberID], learners: [MemberID] = []) {
         let all: [MemberID] = Set(voters + learners).sorted()
         self.init(members: all.map { Peer(id: $0, address: "") }, voters: Set(voters).sorted())

@@ -235,7 +235,7 @@ extension Replica {
     }
 
     /// Visits the uncommitted commands that other members have proposed, and returns the index to pass to the next
-    /// call. See ``RaftNode/visitUncommittedCommands(after:_:)``.
+    /// call. See ``EventLoopAccess/visitUncommittedCommands(after:_:)``.
     @inline(never)
     package mutating func visitUncommittedCommands(
         after index: LogIndex, _ body: (ByteReader) -> Void

@@ -145,7 +145,7 @@ final class ClientServer: @unchecked Sendable {
         gateway.flush()
         if onServing != nil, backEnd.isServing, !gateway.awaitsIndexes { onServing.take()?() }
         spareMemory.look(at: now) {
-            node.glance { $0.statistics.allocatedBytes } + backEnd.heldBytes
+            node.assumeOnEventLoop().glance { $0.statistics.allocatedBytes } + backEnd.heldBytes
         }
         var deadline = gateway.nextDeadline?.nanoseconds
         if let stageEnd = advanceShutdown(now) { deadline = min(stageEnd, deadline ?? .max) }

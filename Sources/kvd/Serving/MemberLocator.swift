@@ -30,7 +30,7 @@ final class MemberLocator {
     }
 
     func locate() -> [MemberPlace] {
-        let peers = node.configuration?.members ?? []
+        let peers = node.assumeOnEventLoop().configuration?.members ?? []
         let contacts = transport.contacts
         if peers != source.peers || contacts != source.contacts {
             source = (peers, contacts)

@@ -48,7 +48,7 @@ final class MemberReporter: @unchecked Sendable {
     /// Where the members are, as far as they have told each other.
     var addresses: [MemberAddresses] {
         let contacts = transport.contacts
-        let peers = node.configuration?.members ?? []
+        let peers = node.assumeOnEventLoop().configuration?.members ?? []
         return peers.map { peer in
             if peer.id == own.member { return own }
             return MemberAddresses(
@@ -59,7 +59,9 @@ final class MemberReporter: @unchecked Sendable {
     /// Where the members' dashboards are. A newcomer goes by who has connected to it: it is asked before it has the log
     /// that says who is a member.
     var pages: [String] {
-        guard node.configuration == nil else { return addresses.compactMap(\.http) }
+        guard node.assumeOnEventLoop().configuration == nil else {
+            return addresses.compactMap(\.http)
+        }
         return transport.contacts.sorted { $0.key < $1.key }
             .compactMap { MemberAddresses($0.key, contact: $0.value).http }
     }
@@ -134,8 +136,10 @@ final class MemberReporter: @unchecked Sendable {
             var report = MemberReport(status: status)
             report.members = addresses
             report.version = KVD.version
-            report.store = node.glance { $0.statistics }
-            report.databases = node.glance { $0.keyspace.map { ($0.database, $0.keys) } }
+            report.store = node.assumeOnEventLoop().glance { $0.statistics }
+            report.databases = node.assumeOnEventLoop().glance {
+                $0.keyspace.map { ($0.database, $0.keys) }
+            }
             clients.describe(in: &report)
             report.transport = transport.metrics
             report.certificateExpiry = encryption?.credentials.context.expiry

@@ -33,7 +33,9 @@ final class ReplicaWiring: @unchecked Sendable {
     ) {
         (self.node, self.backEnd, self.group, self.process) = (node, backEnd, group, process)
         // Until a state is loaded, the back end answers from an empty store.
-        node.eventLoop.perform { [self] in node.glance { self.backEnd.applied($0, at: .zero) } }
+        node.eventLoop.perform { [self] in
+            node.assumeOnEventLoop().glance { self.backEnd.applied($0, at: .zero) }
+        }
         // A weak reference would slow every entry. The node releases its watchers when it stops.
         node.watch { [self] store, context in
             self.backEnd.applied(store, at: context.appliedIndex)
@@ -154,7 +156,9 @@ final class ReplicaWiring: @unchecked Sendable {
     /// The address of a data group's member is the id of its node.
     private func nodeID(of member: MemberID) -> MemberID {
         guard group != .directory,
-            let peer = node.configuration?.members.first(where: { $0.id == member })
+            let peer = node.assumeOnEventLoop().configuration?.members.first(where: {
+                $0.id == member
+            })
         else { return member }
         return UInt64(peer.address).flatMap { MemberID($0) } ?? member
     }

@@ -15,11 +15,11 @@ final class TimedNode: GroupNode, @unchecked Sendable {
 
     init(_ node: RaftNode<KVStore>) { self.node = node }
 
-    var clusterTime: ClusterTime { node.clusterTime }
+    var clusterTime: ClusterTime { node.assumeOnEventLoop().clusterTime }
 
-    var refusesGrowth: Bool { node.refusesGrowth }
+    var refusesGrowth: Bool { node.assumeOnEventLoop().refusesGrowth }
 
-    func withStore(_ body: (borrowing KVStore) -> Void) { node.glance(body) }
+    func withStore(_ body: (borrowing KVStore) -> Void) { node.assumeOnEventLoop().glance(body) }
 
     func submit(_ batch: ProposalBatch, completion: @escaping ([ProposalResult<KVReply>]) -> Void) {
         nonisolated(unsafe) let completion = completion
@@ -66,11 +66,11 @@ final class TimedNode: GroupNode, @unchecked Sendable {
 
     func scrub() { node.scrub() }
 
-    var logSpace: LogSpace { node.logSpace }
+    var logSpace: LogSpace { node.assumeOnEventLoop().logSpace }
 
     var wallTime: Int64 { SystemClock.wallMilliseconds() }
 
-    var hasRetryRecords: Bool { node.hasRetryRecords }
+    var hasRetryRecords: Bool { node.assumeOnEventLoop().hasRetryRecords }
 
     func advanceClock(to time: ClusterTime) { node.advanceClock(to: time) }
 
@@ -82,7 +82,7 @@ final class TimedNode: GroupNode, @unchecked Sendable {
 
     func limitClockStart(to time: ClusterTime?) { node.limitClockStart(to: time) }
 
-    var standby: StandbyState { node.standby }
+    var standby: StandbyState { node.assumeOnEventLoop().standby }
 
     func submit(_ step: StandbyStep, after stepCount: UInt64) {
         node.submit(step, after: stepCount)

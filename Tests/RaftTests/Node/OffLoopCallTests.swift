@@ -24,6 +24,50 @@ import Testing
         try await running.stop()
     }
 
+    @Test func `reports in its status what the loop reads synchronously`() async throws {
+        let group = try TestGroup(members: 1)
+        let running = try await group.start(group.peers[0])
+        let node = running.node
+        _ = try await node.propose(5, as: CommandToken([1]))
+        let status = await node.status()
+        let (total, time, configuration, version, hasRetries) = await withCheckedContinuation {
+            done in
+            node.eventLoop.perform {
+                let local = node.assumeOnEventLoop()
+                done.resume(
+                    returning: (
+                        local.glance { $0.total }, local.clusterTime, local.configuration,
+                        local.machineVersion, local.hasRetryRecords
+                    ))
+            }
+        }
+        #expect(total == 5 && time >= status.clusterTime && hasRetries)
+        #expect(configuration?.voters == [node.member] && configuration == status.configuration)
+        #expect(version == .first && version == status.machineVersion)
+        try await running.stop()
+    }
+
+    @available(*, deprecated)
+    @Test func `keeps the deprecated spellings of the loop's reads`() async throws {
+        let group = try TestGroup(members: 1)
+        let running = try await group.start(group.peers[0])
+        let node = running.node
+        _ = try await node.propose(5)
+        let results: [Bool] = await withCheckedContinuation { done in
+            node.eventLoop.perform {
+                let total: Int64 = node.glance { $0.total }
+                done.resume(returning: [
+                    total == 5, node.clusterTime > .zero, node.configuration != nil,
+                    node.machineVersion == .first, !node.standby.isStandby, node.isStateSound,
+                    !node.refusesGrowth, node.logSpace == .sufficient,
+                    node.visitUncommittedCommands(after: .zero) { _ in } > .zero,
+                ])
+            }
+        }
+        #expect(!results.contains(false))
+        try await running.stop()
+    }
+
     @Test func `applies its clock settings`() async throws {
         let group = try TestGroup(members: 1)
         let running = try await group.start(group.peers[0])

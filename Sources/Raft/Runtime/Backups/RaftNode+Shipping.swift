@@ -39,15 +39,6 @@ extension RaftNode where Machine: ~Copyable {
     /// - Parameter name: The ``LogHold/name``.
     public func releaseLog(heldBy name: String) { lane.request(.hold(.release(name))) }
 
-    /// The group's progress in following another cluster as a standby, as this member has applied
-    /// it. Read it only on the event loop.
-    public var standby: StandbyState {
-        precondition(
-            lane.loop.isCurrent,
-            "standby was read outside the node's event loop; use standbyState()")
-        return lane.standby
-    }
-
     /// Returns the group's progress in following another cluster as a standby, as of this member's last applied entry.
     /// - Throws: ``ReadError`` if the member has no state, for example while it loads the other cluster's snapshot.
     public func standbyState() async throws(ReadError) -> StandbyState {

@@ -23,16 +23,6 @@ extension RaftNode where Machine: ~Copyable {
         lane.containment.heldObserver.withLock { $0 = observer }
     }
 
-    /// The machine version that is active on this member, or `nil` if it is not serving.
-    ///
-    /// Access this property only on the event loop.
-    public var machineVersion: MachineVersion? {
-        precondition(
-            eventLoop.isCurrent,
-            "machineVersion was read outside the node's event loop; use status()")
-        return lane.member.replica?.versions.active.machine
-    }
-
     /// Waits like ``ready()``, but also returns if the member has halted at a crashing command and needs an operator.
     ///
     /// The program must be running for the operator to end the halt.

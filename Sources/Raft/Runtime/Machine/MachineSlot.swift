@@ -15,7 +15,7 @@
     }
 
     /// A pointer to the applier. If no state machine is loaded, it creates one in the initial
-    /// state, but only ``RaftNode/glance(_:)`` may rely on that.
+    /// state, but only ``EventLoopAccess/glance(_:)`` may rely on that.
     @inline(__always)
     var address: UnsafeMutablePointer<Applier<Machine>> {
         if isEmpty { fillWithInitialState() }

@@ -24,7 +24,7 @@ public struct StoredState: Sendable {
     /// - Parameter wanted: The range to read. If it does not lie within the state, the result is `nil`.
     /// - Returns: The bytes, or `nil` if they are unreadable or corrupt. After such a failure, the
     ///   member discards the state machine's results and replaces its state. Code that reads
-    ///   through callbacks must check ``RaftNode/isStateSound`` itself.
+    ///   through callbacks must check ``EventLoopAccess/isStateSound`` itself.
     /// - Complexity: O(*n*). Reads up to 8 KiB more than requested.
     public func read(_ wanted: Range<Int>) -> [UInt8]? {
         guard wanted.lowerBound >= 0, wanted.upperBound <= count else { return nil }

@@ -211,7 +211,7 @@ extension RaftNode where Machine: ~Copyable {
                     let value: Value = body(machine)
                     if call.finish() {
                         unsafe caller.resume(
-                            returning: isStateSound ? .success(value) : .failure(.unavailable))
+                            returning: isReadSound ? .success(value) : .failure(.unavailable))
                     }
                     return true
                 } onFailure: {

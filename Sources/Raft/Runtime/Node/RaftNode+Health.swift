@@ -8,15 +8,6 @@ extension RaftNode where Machine: ~Copyable {
         lane.healthObserver.withLock { $0 = observer }
     }
 
-    /// How much more log the group can write while its disks are full. Access this property only on the event loop.
-    ///
-    /// While ``refusesGrowth`` is true, every command still takes space in the log. Propose only what this value allows, so
-    /// that the commands that free space always fit.
-    public var logSpace: LogSpace {
-        precondition(eventLoop.isCurrent, "logSpace was read outside the node's event loop")
-        return lane.member.replica?.logSpace(at: lane.moment) ?? .sufficient
-    }
-
     /// Moves cluster time forward to the time on which the wall clocks of a majority agree.
     ///
     /// It has no effect unless this member leads and ``NodeStatus/agreedClockOffset`` is positive.
@@ -79,13 +70,6 @@ extension RaftNode where Machine: ~Copyable {
         }
         lane.member.replica?.limitClockStart(to: time, at: lane.moment)
         lane.wake()
-    }
-
-    /// Whether there are client sessions or idempotency tokens, which a jump of cluster time would
-    /// end early. Read it only on the event loop.
-    public var hasRetryRecords: Bool {
-        precondition(eventLoop.isCurrent, "hasRetryRecords was read outside the node's event loop")
-        return lane.hasRetryRecords
     }
 
     /// Overrides ``ReplicaOptions/correctsClock``, so that this member no longer corrects cluster

@@ -35,16 +35,6 @@ extension RaftNode where Machine: ~Copyable {
         lane.request(.changeMembers(changes, after: index, completion))
     }
 
-    /// The latest configuration known to this member, or `nil` if it is not part of a group.
-    ///
-    /// Access this property only on the event loop.
-    public var configuration: Configuration? {
-        precondition(
-            eventLoop.isCurrent,
-            "configuration was read outside the node's event loop; use status()")
-        return lane.member.replica?.core.configuration
-    }
-
     /// Changes the group's membership and waits until the change is committed.
     ///
     /// See ``changeMembers(_:after:completion:)`` for details.

@@ -22,8 +22,8 @@ public import SwiftRaftPlatform
 /// blocks. It is either the node's own ``RaftEventLoop`` or one shared with the transport and your
 /// server. A second thread writes and syncs the log, and a third reads old entries from disk.
 ///
-/// You can call the node from any thread, except for a few synchronous reads that trap outside the
-/// event loop. <doc:SharingAnEventLoop> lists them. Calls made on the event loop avoid a thread hop.
+/// You can call the node from any thread. Calls made on the event loop avoid a thread hop, and can read
+/// the state synchronously through ``assumeOnEventLoop()``.
 public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
     /// A callback that receives a batch's results in one or more parts, each result exactly once.
     public typealias ProposalCompletion =
@@ -224,7 +224,7 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
     ///     ``ReadError/deadlineExceeded``, or `nil` for no limit of your own. Once the node is
     ///     ready, ``ReplicaOptions/readTimeout`` also applies.
     ///   - body: Called once on the event loop when the read can be served. With a
-    ///     ``DiskStateMachine``, check ``isStateSound`` after reading.
+    ///     ``DiskStateMachine``, check ``EventLoopAccess/isStateSound`` after reading.
     ///   - failure: Called instead of `body` if the read cannot be served.
     public func read(
         _ consistency: ReadConsistency, timeout: Interval? = nil, body: @escaping ReadBody,
@@ -275,10 +275,8 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
     }
 
     /// Whether all disk reads by the state machine have succeeded. Use it only on the event loop or in a read.
-    ///
-    /// Check this property after you read the state machine in a callback. If it is `false`,
-    /// discard the result: the state machine may have treated unreadable data as absent.
-    public var isStateSound: Bool {
+    @usableFromInline
+    package var isReadSound: Bool {
         guard loop.isCurrent else {
             precondition(
                 lane.isBlocking, "isStateSound was read outside the node's event loop")
@@ -298,38 +296,6 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
         _ timeout: Interval?, _ call: (any RevocableCall)? = nil
     ) -> NodeLane<Machine>.Patience {
         .init(deadline: timeout.map { lane.deadline(in: $0) }, call: call)
-    }
-
-    /// This member's estimate of the current cluster time, or zero if it is not serving.
-    ///
-    /// Access this property only on the event loop.
-    public var clusterTime: ClusterTime {
-        precondition(
-            loop.isCurrent, "clusterTime was read outside the node's event loop; use status()")
-        return lane.clusterTime
-    }
-
-    /// Whether the leader's disk, or the disks of too many other members, are full.
-    ///
-    /// While this is `true`, do not propose commands that grow the data, on any member. That leaves
-    /// space for commands that remove data. Access this property only on the event loop.
-    public var refusesGrowth: Bool {
-        precondition(loop.isCurrent, "refusesGrowth was read outside the node's event loop")
-        return lane.refusesGrowth
-    }
-
-    /// Synchronously reads this member's local state, which may be arbitrarily stale.
-    ///
-    /// Call this method only on the event loop, and not for an ``ApplyScheduling/blocking`` state machine.
-    /// While no state is loaded, it creates and shows an instance in the initial state.
-    /// - Parameter body: Reads the state. It must not call the node.
-    public func glance<Result>(_ body: (borrowing Machine) -> Result) -> Result {
-        precondition(
-            loop.isCurrent, "glance was called outside the node's event loop; use read(.stale)")
-        precondition(
-            !lane.isBlocking,
-            "a blocking state machine cannot be read on the event loop; use read(.stale)")
-        return body(lane.applier.machine)
     }
 
     /// Observes this member's state as soon as it is loaded, and after every applied entry, in log order.

@@ -42,7 +42,7 @@ extension RaftNode {
                 }
                 if case .failure(let error) = result { _ = durable.blamesMember(for: error) }
                 if call.finish() {
-                    completion(isStateSound ? result : .failure(ReadError.unavailable))
+                    completion(isReadSound ? result : .failure(ReadError.unavailable))
                 }
                 return true
             } onFailure: {

@@ -158,7 +158,7 @@ final class ServiceDriver<Machine: StateMachine & ~Copyable>: TurnTaker, @unchec
                 } watching: { number, ticket, query in
                     running.run(ticket) { crashNotice.watching(number, query) }
                 }
-                post(.answers(batch, node.isStateSound ? replies : batch.failing(.unavailable)))
+                post(.answers(batch, node.isReadSound ? replies : batch.failing(.unavailable)))
             } failure: {
                 self.post(.answers(batch, batch.failing($0)))
             }
