@@ -69,11 +69,11 @@ public struct MemberProfile: Hashable, Sendable {
     /// The number of log bytes between two records of the sparse index that maps log entries to file offsets.
     public var placementInterval = 4 << 10
     /// The maximum offset of a member's wall clock from true time in either direction, in milliseconds.
-    public var clockOffset: UInt64 = 200
-    /// The ``clockOffset`` as a `Duration`. A new value is rounded down to whole milliseconds.
+    public var clockOffsetMilliseconds: UInt64 = 200
+    /// The ``clockOffsetMilliseconds`` as a `Duration`. A new value is rounded down to whole milliseconds.
     public var clockOffsetDuration: Duration {
-        get { .milliseconds(clockOffset) }
-        set { clockOffset = Interval(newValue).nanoseconds / 1_000_000 }
+        get { .milliseconds(clockOffsetMilliseconds) }
+        set { clockOffsetMilliseconds = Interval(newValue).nanoseconds / 1_000_000 }
     }
     /// The maximum drift of a clock in either direction, in parts per million.
     public var clockDrift: UInt64 = 100

@@ -123,9 +123,8 @@ struct RetryRecords {
         switch identity {
         case .none: break
         case .token(let token):
-            set(
-                token.bytes,
-                Token(record: record, command: command, begin: now, end: now + Int64(token.window)))
+            let end: Int64 = now + Int64(token.windowMilliseconds)
+            set(token.bytes, Token(record: record, command: command, begin: now, end: end))
         case .session(let stamp): add(record, stamp.sequence, to: stamp.session.rawValue)
         }
     }
@@ -255,7 +254,8 @@ struct RetryRecords {
         lastSweep = now
         let isCrowded: Bool =
             tokens.count > CommandToken.capacity * 3 / 4 || byteCount > Self.maximumBytes * 3 / 4
-        let oldest: Int64 = isCrowded ? now - Int64(CommandToken.minimumRetention) : .min
+        let oldest: Int64 =
+            isCrowded ? now - Int64(CommandToken.minimumRetentionMilliseconds) : .min
         removeTokens { $0.end <= now || $0.begin <= oldest }
         let memory: Int64 =
             sessions.count > Self.maximumSessions * 3 / 4

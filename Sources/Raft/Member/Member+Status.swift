@@ -24,7 +24,7 @@ extension Member {
             voters: core?.configuration.voters ?? [], learners: core?.configuration.learners ?? [],
             diskSilence: diskSilence(at: now), isDiskFull: isDiskFull,
             clusterTime: replica?.clusterTime(at: now) ?? .zero,
-            wallClockOffset: replica?.timekeeper.wallClockOffset(at: now),
+            wallClockOffsetMilliseconds: replica?.timekeeper.wallClockOffset(at: now),
             clockAlarm: replica?.timekeeper.alarm,
             machineVersion: replica?.versions.active.machine, machineVersions: abilities.machine,
             configuration: core?.configuration,
@@ -37,7 +37,7 @@ extension Member {
             pendingSnapshotIndex: replica?.snapshots.local.pendingIndex ?? .zero,
             isLoading: isLoading, disk: diskHealth(at: now),
             health: replica?.health.summary ?? GroupHealth(),
-            agreedClockOffset: core.flatMap {
+            agreedClockOffsetMilliseconds: core.flatMap {
                 replica?.timekeeper.agreedOffset($0, configuration.options, at: now)
             }, usesLeases: usesLeases, holdsLease: core?.leaseEnd(at: now.monotonic) != nil,
             retention: retention.status)

@@ -45,7 +45,7 @@ public struct NodeStatus: Sendable, Hashable {
     /// This member's estimate of the current cluster time.
     public var clusterTime: ClusterTime
     /// How far the local wall clock is ahead of cluster time, in milliseconds, or `nil` if unknown.
-    public var wallClockOffset: Int64?
+    public var wallClockOffsetMilliseconds: Int64?
     /// The active clock alarm, if any.
     public var clockAlarm: ClockAlarm?
     /// The machine version active at ``appliedIndex``, or `nil` if the node is not serving.
@@ -84,7 +84,7 @@ public struct NodeStatus: Sendable, Hashable {
     /// The slow members, broken links and lost committed entries that this member knows of.
     public var health: GroupHealth = GroupHealth()
     /// How far the wall clocks of a majority are ahead of cluster time, in milliseconds, or `nil` if no majority agrees.
-    public var agreedClockOffset: Int64?
+    public var agreedClockOffsetMilliseconds: Int64?
     /// A member of another cluster that has recently connected to this member, taking it for one of its own peers.
     ///
     /// Both clusters may be serving the same clients. Only `TCPTransport` reports this.

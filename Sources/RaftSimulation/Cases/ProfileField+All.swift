@@ -50,7 +50,7 @@ extension ProfileField {
         ProfileField("member.switchesLeases", \.member.switchesLeases),
         ProfileField("member.segmentBytes", \.member.segmentBytes),
         ProfileField("member.placementInterval", \.member.placementInterval),
-        ProfileField("member.clockOffset", \.member.clockOffset),
+        ProfileField("member.clockOffset", \.member.clockOffsetMilliseconds),
         ProfileField("member.clockDrift", \.member.clockDrift),
     ]
 

@@ -123,7 +123,7 @@ struct TokenChecker {
     private mutating func remember(_ record: Record, in entry: LogEntry) {
         let token = record.token.bytes
         let end = ClusterTime(
-            milliseconds: entry.time.milliseconds + Int64(record.token.window))
+            milliseconds: entry.time.milliseconds + Int64(record.token.windowMilliseconds))
         let reply = record.size <= SessionModel.replyBytes ? record.size : 0
         let use = Use(
             command: record.command, digest: record.digest, index: entry.index, begin: entry.time,

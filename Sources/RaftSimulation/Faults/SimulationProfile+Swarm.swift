@@ -103,7 +103,7 @@ extension SimulationProfile {
         if random.next(below: 3) == 0 {
             member.read = .microseconds(1, UInt64(1000) << random.next(below: 8))
         }
-        member.clockOffset = [0, 10, 1000, 100_000][Int(random.next(below: 4))]
+        member.clockOffsetMilliseconds = [0, 10, 1000, 100_000][Int(random.next(below: 4))]
     }
 
     /// For every second seed, compacts the log so often that a member which falls behind needs a snapshot.

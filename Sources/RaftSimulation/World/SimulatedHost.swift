@@ -26,7 +26,8 @@ package final class SimulatedHost {
     ) {
         self.id = id
         clock.wallOffset =
-            Int64(random.next(below: 2 * profile.clockOffset + 1)) - Int64(profile.clockOffset)
+            Int64(random.next(below: 2 * profile.clockOffsetMilliseconds + 1))
+            - Int64(profile.clockOffsetMilliseconds)
         clock.bootOffset = random.next(below: 1_000_000_000_000)
         clock.setDrift(
             Int64(random.next(below: 2 * profile.clockDrift + 1)) - Int64(profile.clockDrift),

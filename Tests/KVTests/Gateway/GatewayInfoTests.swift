@@ -102,7 +102,8 @@ import Testing
             appliedIndex: LogIndex(10), stateHash: 9, lastIndex: LogIndex(12), snapshotIndex: .zero,
             isTakingSnapshot: false,
             logBytes: 4096, voters: voters, learners: [], diskSilence: .seconds(2),
-            clusterTime: ClusterTime(milliseconds: 5), wallClockOffset: -3, clockAlarm: nil,
+            clusterTime: ClusterTime(milliseconds: 5), wallClockOffsetMilliseconds: -3,
+            clockAlarm: nil,
             machineVersion: 2, machineVersions: 1...3)
         harness.changeStatus { $0 = status }
         let client = harness.connect()

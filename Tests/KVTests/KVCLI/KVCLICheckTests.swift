@@ -188,7 +188,7 @@ import Testing
 
     @Test func `a histogram's default buckets include their upper bounds`() {
         var histogram = DurationHistogram()
-        for bound in DurationHistogram.bounds {
+        for bound in DurationHistogram.boundNanoseconds {
             histogram.add(Interval(nanoseconds: bound))
             histogram.add(Interval(nanoseconds: bound + 1), count: 2)
         }

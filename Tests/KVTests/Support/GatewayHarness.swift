@@ -339,7 +339,7 @@ import KVStateMachine
             leader: member, commitIndex: index, appliedIndex: index,
             stateHash: node.applier.stateHash, lastIndex: index, snapshotIndex: .zero,
             isTakingSnapshot: false, logBytes: 0, voters: [], learners: [],
-            clusterTime: node.applier.now, wallClockOffset: nil, clockAlarm: nil,
+            clusterTime: node.applier.now, wallClockOffsetMilliseconds: nil, clockAlarm: nil,
             machineVersion: machineVersion, machineVersions: KVStore.machineVersions)
         for change in statusChanges { change(&status) }
         return status

@@ -20,7 +20,7 @@ import Testing
             stateHash: nil, lastIndex: LogIndex(9), snapshotIndex: .zero, isTakingSnapshot: false,
             logBytes: 0,
             voters: [one, two], learners: [], diskSilence: nil, clusterTime: .zero,
-            wallClockOffset: -20, clockAlarm: nil, machineVersion: nil,
+            wallClockOffsetMilliseconds: -20, clockAlarm: nil, machineVersion: nil,
             followers: [FollowerStatus(progress, at: MonotonicTime(nanoseconds: 1_500_000_000))])
         var report = MemberReport(status: status)
         report.isReadable = isReadable

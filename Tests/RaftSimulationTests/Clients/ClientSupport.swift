@@ -121,7 +121,8 @@ struct EnginePair {
             lastIndex: .zero,
             snapshotIndex: .zero, isTakingSnapshot: false, logBytes: 0, voters: [], learners: [],
             diskSilence: nil,
-            clusterTime: .zero, wallClockOffset: nil, clockAlarm: nil, machineVersion: nil)
+            clusterTime: .zero, wallClockOffsetMilliseconds: nil, clockAlarm: nil,
+            machineVersion: nil)
     }
 
     /// Submits commands and lets both ends work.

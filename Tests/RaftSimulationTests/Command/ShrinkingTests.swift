@@ -59,7 +59,7 @@ private struct TermWatch: StateMachine {
         var profile = SimulationProfile()
         profile.members = 5
         profile.clients.pipeline = 9
-        profile.member.clockOffset = 1000
+        profile.member.clockOffsetMilliseconds = 1000
         profile.network.delay = .microseconds(100, 900)
         profile.faults.leaderOneIn = 1
         profile.faults.rates = [

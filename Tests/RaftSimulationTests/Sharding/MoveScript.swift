@@ -25,7 +25,7 @@ final class MoveScript {
     ) throws {
         var settings: ClusterSettings = ClusterSettings()
         var profile = SimulationProfile()
-        (profile.members, settings.groupCount, profile.member.clockOffset) = (6, 2, 0)
+        (profile.members, settings.groupCount, profile.member.clockOffsetMilliseconds) = (6, 2, 0)
         adjust(&profile)
         change(&settings)
         cluster = ShardedCluster(settings, profile)

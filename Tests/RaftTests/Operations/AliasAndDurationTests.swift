@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Raft
+import RaftSimulation
 import RaftTransport
 import Testing
 
@@ -23,7 +24,7 @@ import Testing
 
 @Suite struct `A time given as a Duration` {
     @Test func `sets a token's window, which is never shortened`() {
-        #expect(CommandToken([1], window: .seconds(600)).window == 600_000)
+        #expect(CommandToken([1], window: .seconds(600)).windowMilliseconds == 600_000)
         #expect(CommandToken([1], window: .microseconds(1001)).windowDuration == .milliseconds(2))
         #expect(CommandToken([1]).windowDuration == .seconds(120))
     }
@@ -38,6 +39,18 @@ import Testing
         #expect(CommandToken([1], window: 600) == CommandToken([1], window: .milliseconds(600)))
         #expect(CommandToken(validating: [1], window: 600)?.window == 600)
         #expect(CommandToken(validating: [1], window: 0) == nil)
+    }
+
+    @available(*, deprecated)
+    @Test func `equals the deprecated properties without a unit`() {
+        #expect(CommandToken.windows == 1...3_600_000 && CommandToken.defaultWindow == 120_000)
+        #expect(
+            CommandToken.minimumRetentionDuration == .milliseconds(CommandToken.minimumRetention))
+        #expect(
+            DurationHistogram.boundDurations == DurationHistogram.bounds.map { .nanoseconds($0) })
+        var profile = MemberProfile()
+        profile.clockOffset = 1500
+        #expect(profile.clockOffsetDuration == .milliseconds(1500))
     }
 
     @Test func `describes a histogram`() {

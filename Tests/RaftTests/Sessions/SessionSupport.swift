@@ -65,7 +65,7 @@ struct SessionMember: ~Copyable {
 
     /// Adds to the counter by way of a token.
     mutating func add(
-        _ number: Int64, once token: String, window: UInt32 = CommandToken.defaultWindow
+        _ number: Int64, once token: String, window: UInt32 = CommandToken.defaultWindowMilliseconds
     ) -> Result<Applied<Int64>, ProposalError> {
         var batch = ProposalBatch()
         batch.append(number, as: CommandToken(Array(token.utf8), windowMilliseconds: window))

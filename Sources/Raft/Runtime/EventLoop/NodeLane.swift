@@ -142,7 +142,7 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
                 term: .zero, leader: nil, commitIndex: .zero, appliedIndex: .zero,
                 stateHash: nil, lastIndex: .zero, snapshotIndex: .zero, isTakingSnapshot: false,
                 logBytes: 0, voters: [], learners: [], diskSilence: nil, clusterTime: .zero,
-                wallClockOffset: nil, clockAlarm: nil, machineVersion: nil,
+                wallClockOffsetMilliseconds: nil, clockAlarm: nil, machineVersion: nil,
                 machineVersions: Machine.machineVersions))
         let logOptions: WriteAheadLog.Options = WriteAheadLog.Options(configuration)
         disk = DiskWorkers(fileSystem, values: values, logOptions: logOptions, pools: diskPools)

@@ -3,14 +3,14 @@
 /// A histogram of durations, with buckets from 50 µs to 10 s.
 public struct DurationHistogram: Sendable, Hashable {
     /// The buckets' upper bounds in nanoseconds. One further bucket has no upper bound.
-    public static let bounds: [UInt64] = [
+    public static let boundNanoseconds: [UInt64] = [
         50_000, 100_000, 250_000, 500_000, 1_000_000, 2_500_000, 5_000_000, 10_000_000,
         25_000_000, 50_000_000, 100_000_000, 250_000_000, 500_000_000, 1_000_000_000,
         2_500_000_000, 5_000_000_000, 10_000_000_000,
     ]
 
     /// The number of samples in each bucket. The counts are not cumulative.
-    public private(set) var counts = [UInt64](repeating: 0, count: bounds.count + 1)
+    public private(set) var counts = [UInt64](repeating: 0, count: boundNanoseconds.count + 1)
     /// The sum of all samples, in nanoseconds. It wraps around on overflow.
     public private(set) var nanoseconds: UInt64 = 0
 
@@ -35,7 +35,7 @@ public struct DurationHistogram: Sendable, Hashable {
     }
 
     private func bucket(of nanoseconds: UInt64) -> Int {
-        let bounds: [UInt64] = Self.bounds
+        let bounds: [UInt64] = Self.boundNanoseconds
         var index: Int = 0
         // Most durations fall into the first few buckets, so the search is linear.
         while index < bounds.count, bounds[index] < nanoseconds { index += 1 }

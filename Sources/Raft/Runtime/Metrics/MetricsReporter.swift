@@ -55,7 +55,8 @@ package struct MetricsReporter {
         var lower: UInt64 = 0
         for (bucket, count) in added.enumerated() {
             // The last bucket has no upper bound.
-            let upper: UInt64 = DurationHistogram.bounds.dropFirst(bucket).first ?? 2 * lower
+            let upper: UInt64 =
+                DurationHistogram.boundNanoseconds.dropFirst(bucket).first ?? 2 * lower
             for _ in 0..<(count + factor - 1) / factor {
                 timer(label, dimensions, Int64((lower + upper) / 2))
             }

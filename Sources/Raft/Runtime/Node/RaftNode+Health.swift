@@ -10,7 +10,7 @@ extension RaftNode where Machine: ~Copyable {
 
     /// Moves cluster time forward to the time on which the wall clocks of a majority agree.
     ///
-    /// It has no effect unless this member leads and ``NodeStatus/agreedClockOffset`` is positive.
+    /// It has no effect unless this member leads and ``NodeStatus/agreedClockOffsetMilliseconds`` is positive.
     /// - Warning: Timers, client sessions and idempotency tokens that end within the skipped time end at once.
     public func correctClock() {
         eventLoop.perform { [lane] in
@@ -45,7 +45,7 @@ extension RaftNode where Machine: ~Copyable {
 
     /// Declares that your service subtracts an offset from cluster time, because cluster time is ahead and cannot go back.
     ///
-    /// ``NodeStatus/wallClockOffset`` and the clock alarm then refer to the corrected time. Call
+    /// ``NodeStatus/wallClockOffsetMilliseconds`` and the clock alarm then refer to the corrected time. Call
     /// this method again after the node has loaded a state. Outside the event loop, it takes effect in the next iteration.
     /// - Parameter milliseconds: The offset. It is negative if your service adds to cluster time.
     public func setClockLead(milliseconds: Int64) {

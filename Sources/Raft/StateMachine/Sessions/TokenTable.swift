@@ -68,7 +68,7 @@ struct TokenTable: Sendable {
         guard makeRoom(at: now) else { return .refuse(.rejected(.tooManyTokens)) }
         underWay = Use(
             token: token.bytes, command: command, index: index, begin: now,
-            end: ClusterTime(milliseconds: now.milliseconds + Int64(token.window)))
+            end: ClusterTime(milliseconds: now.milliseconds + Int64(token.windowMilliseconds)))
         return .execute
     }
 

@@ -32,7 +32,7 @@ struct GroupClock {
     mutating func publish(to shared: DirectoryClock, from backEnd: BackEnd) {
         let member: MemberState = backEnd.member
         // Publish nothing while the replica replays its log, because it then applies outdated clock settings.
-        guard backEnd.hasCaughtUp, member.status?.wallClockOffset != nil,
+        guard backEnd.hasCaughtUp, member.status?.wallClockOffsetMilliseconds != nil,
             member.appliedIndex >= published?.index ?? .zero
         else { return }
         let origin: Int64 = member.clusterTime - Int64(member.now)
@@ -60,7 +60,7 @@ struct GroupClock {
     mutating func observe(_ status: NodeStatus, version: MachineVersion, isStandby: Bool) {
         cluster = (version >= StoreFeature.steadyTTLs.version, isStandby)
         // A replica that has loaded another state has forgotten the time and the limit.
-        if status.wallClockOffset == nil { awaitsLimit = true }
+        if status.wallClockOffsetMilliseconds == nil { awaitsLimit = true }
     }
 
     /// Tells a restarted replica of a data group what time it is by the directory's clock, so that fast wall clocks end no TTL.

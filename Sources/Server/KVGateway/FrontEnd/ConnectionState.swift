@@ -155,7 +155,7 @@ struct TokenQuota {
     private var count = 0
 
     /// No token is evicted within this many milliseconds. One connection may use half of the table.
-    private static let interval = UInt64(CommandToken.minimumRetention)
+    private static let interval = UInt64(CommandToken.minimumRetentionMilliseconds)
     private static let share = CommandToken.capacity / 2
 
     mutating func hasToken(at now: UInt64) -> Bool {

@@ -73,7 +73,7 @@ extension MemberReport {
             "commands": .integer(gateway.commandsProcessed),
             "errors": .integer(gateway.errorReplies),
             "leaderChanges": .integer(leaderChanges),
-            "boundsNs": .array(DurationHistogram.bounds.map { .integer($0) }),
+            "boundsNs": .array(DurationHistogram.boundNanoseconds.map { .integer($0) }),
             "writes": .array(allWriteTimes.counts.map { .integer($0) }),
             "reads": .array(allReadTimes.counts.map { .integer($0) }),
         ]

@@ -93,7 +93,7 @@ extension MemberReport {
             .counter, "raft_skipped_commands_total",
             "Commands that were skipped because they crashed the members.",
             statuses.reduce(0) { $0 + $1.skippedCommands })
-        let offset = status.wallClockOffset ?? 0
+        let offset = status.wallClockOffsetMilliseconds ?? 0
         out.add(
             .gauge, "raft_clock_offset_seconds",
             "This member's wall clock minus cluster time.",

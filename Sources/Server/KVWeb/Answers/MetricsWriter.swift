@@ -45,7 +45,7 @@ struct MetricsWriter {
         var sum: UInt64 = 0
         for (place, count) in histogram.counts.enumerated() {
             sum += count
-            let bounds = DurationHistogram.bounds
+            let bounds = DurationHistogram.boundNanoseconds
             let bound = place < bounds.count ? Self.seconds(bounds[place]) : "+Inf"
             line(name + "_bucket", [("le", bound)], String(sum))
         }

@@ -41,7 +41,8 @@ final class TreeService {
         member: .highest, cluster: ClusterID(high: 0, low: 1), role: .leader, isLearner: false,
         term: Term(1), leader: .highest, commitIndex: .zero, appliedIndex: .zero, stateHash: nil,
         lastIndex: .zero, snapshotIndex: .zero, isTakingSnapshot: false, logBytes: 0, voters: [],
-        learners: [], clusterTime: .zero, wallClockOffset: nil, clockAlarm: nil, machineVersion: nil
+        learners: [], clusterTime: .zero, wallClockOffsetMilliseconds: nil, clockAlarm: nil,
+        machineVersion: nil
     )
 
     init() {

@@ -131,7 +131,8 @@ extension NamedProfile {
         ) { profile, _ in
             profile.add(.clockCorrections)
             // A majority of the clocks must agree.
-            profile.member.clockOffset = min(profile.member.clockOffset, 1000)
+            profile.member.clockOffsetMilliseconds = min(
+                profile.member.clockOffsetMilliseconds, 1000)
         }
         let busyLeader: NamedProfile = NamedProfile(
             "busy-leader",
@@ -272,7 +273,7 @@ extension SimulationProfile {
         (network, probes, drills) = (swarm.network, true, true)
         options.core.clockDrift = swarm.options.core.clockDrift
         member.switchesLeases = swarm.member.switchesLeases
-        member.clockOffset = swarm.member.clockOffset
+        member.clockOffsetMilliseconds = swarm.member.clockOffsetMilliseconds
         member.clockDrift = swarm.member.clockDrift
         // A move takes dozens of round trips, so most seeds get fast machines and only a part of the faults.
         if random.isOne(in: 6) {

@@ -103,7 +103,7 @@ package final class ClientClock {
     /// A standby's store has its source's time. Only its log follows the wall clocks, through ``SourceClock``.
     private func reconcileStandby(_ status: NodeStatus) {
         member.sourceLead = GroupNote(member.node.standby).clockLead
-        let lag: Int64 = member.wallTime < .max ? status.agreedClockOffset ?? 0 : 0
+        let lag: Int64 = member.wallTime < .max ? status.agreedClockOffsetMilliseconds ?? 0 : 0
         (behindSince, wrongSince) = (lag > Self.tolerance ? behindSince ?? member.now : nil, nil)
         let isDue: Bool =
             behindSince.map { member.now - $0 >= requiredDuration(for: -lag, status) } ?? false
@@ -122,7 +122,7 @@ package final class ClientClock {
     private func wantedLogLead(_ status: NodeStatus) -> Int64? {
         guard directoryLead == nil, member.wallTime < .max,
             member.view.supports(StoreFeature.release4Commands.version),
-            let offset = status.agreedClockOffset
+            let offset = status.agreedClockOffsetMilliseconds
         else { return nil }
         let lead: Int64 = member.logLead
         let needed: Int64 = keepsTTLs ? -offset : max(0, -offset)
@@ -143,7 +143,7 @@ package final class ClientClock {
     private func judgeWallClock(_ status: NodeStatus) {
         if directoryLead == nil {
             member.isWallClockOutvoted = false
-            member.majorityOffset = status.agreedClockOffset.map { $0 + member.logLead }
+            member.majorityOffset = status.agreedClockOffsetMilliseconds.map { $0 + member.logLead }
             let isConfirmed: Bool =
                 member.majorityOffset.map {
                     $0 * (member.isWallClockBehind ? -1 : 1) <= Self.tolerance
@@ -174,11 +174,11 @@ package final class ClientClock {
                 if let directoryLead {
                     member.majorityOffset.map { $0 + directoryLead }
                 } else {
-                    status.agreedClockOffset.map { $0 + lead }
+                    status.agreedClockOffsetMilliseconds.map { $0 + lead }
                 }
             let fields: KeyValuePairs<String, Int64> = [
                 "time": status.clusterTime.milliseconds - lead, "log_lead_ms": lead,
-                "wall_offset_ms": status.wallClockOffset ?? 0,
+                "wall_offset_ms": status.wallClockOffsetMilliseconds ?? 0,
                 "majority_agrees": majority == nil ? 0 : 1, "majority_offset_ms": majority ?? 0,
                 "leader": status.role == .leader ? 1 : 0, "keeps_ttls": keepsTTLs ? 1 : 0,
             ]

@@ -192,7 +192,7 @@ struct InfoReport {
             ("raft_learners", Self.list(status.learners)),
             ("raft_cluster_id", status.cluster?.description ?? ""),
             ("raft_cluster_time", clusterTime.description),
-            ("raft_wall_clock_offset_ms", status.wallClockOffset?.description ?? ""),
+            ("raft_wall_clock_offset_ms", status.wallClockOffsetMilliseconds?.description ?? ""),
             ("raft_clock_alarm", health.clockAlarm?.name ?? "none"),
             ("raft_machine_version", status.machineVersion?.description ?? ""),
             (

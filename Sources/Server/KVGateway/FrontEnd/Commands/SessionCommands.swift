@@ -47,7 +47,9 @@ enum SessionCommands {
         }
         guard arguments.count > 4 else { return connection.refuse(.wrongArity(id)) }
         guard let window = arguments.integer(at: 3) else { return connection.refuse(.notAnInteger) }
-        guard let window = UInt32(exactly: window), CommandToken.windows.contains(window) else {
+        guard let window = UInt32(exactly: window),
+            CommandToken.validWindowMilliseconds.contains(window)
+        else {
             return connection.refuse(.invalidExpire(id))
         }
         let token = CommandToken(name, windowMilliseconds: window)
