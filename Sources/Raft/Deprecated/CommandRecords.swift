@@ -5,16 +5,19 @@
 
 extension CommandRecord {
     /// True if the output is needed, by a caller on this member or for a retry.
+    @_documentation(visibility: internal)
     @available(*, deprecated, message: "use CommandHead")
     public var isAwaited: Bool { head.isAwaited }
 
     /// True if the output is stored for retries.
+    @_documentation(visibility: internal)
     @available(*, deprecated, message: "use CommandHead")
     public var keepsOutput: Bool { head.keepsOutput }
 }
 
 extension ApplyBatch where Machine: ~Copyable {
     /// The next command with its bytes; nil after the last one.
+    @_documentation(visibility: internal)
     @available(*, deprecated, message: "use the next() that returns CommandHead, and payload(of:)")
     @_disfavoredOverload
     public mutating func next() -> CommandRecord? {
@@ -26,6 +29,7 @@ extension ApplyBatch where Machine: ~Copyable {
     /// - Parameters:
     ///   - command: The most recently taken command.
     ///   - output: Its result.
+    @_documentation(visibility: internal)
     @available(*, deprecated, message: "pass a CommandHead")
     public mutating func finish(_ command: CommandRecord, with output: Output) {
         finish(command.head, with: output)
@@ -35,6 +39,7 @@ extension ApplyBatch where Machine: ~Copyable {
     /// - Parameters:
     ///   - command: The most recently taken command.
     ///   - failure: What is wrong with its bytes.
+    @_documentation(visibility: internal)
     @available(*, deprecated, message: "pass a CommandHead")
     public mutating func stop(at command: CommandRecord, _ failure: DecodingFailure) {
         stop(at: command.head, failure)

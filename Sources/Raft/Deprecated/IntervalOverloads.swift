@@ -8,6 +8,7 @@ extension RaftNode where Machine: ~Copyable {
     ///   - command: The command to replicate.
     ///   - timeout: How long to wait; nil for the default.
     /// - Throws: ``ProposalError``.
+    @_documentation(visibility: internal)
     @available(*, deprecated, message: "pass a Duration")
     @_disfavoredOverload
     @discardableResult
@@ -23,6 +24,7 @@ extension RaftNode where Machine: ~Copyable {
     ///   - stamp: Its position in the session.
     ///   - timeout: How long to wait; nil for the default.
     /// - Throws: ``ProposalError``.
+    @_documentation(visibility: internal)
     @available(*, deprecated, message: "pass a Duration")
     @_disfavoredOverload
     @discardableResult
@@ -38,6 +40,7 @@ extension RaftNode where Machine: ~Copyable {
     ///   - token: Identifies retries of the command.
     ///   - timeout: How long to wait; nil for the default.
     /// - Throws: ``ProposalError``.
+    @_documentation(visibility: internal)
     @available(*, deprecated, message: "pass a Duration")
     @_disfavoredOverload
     @discardableResult
@@ -52,6 +55,7 @@ extension RaftNode where Machine: ~Copyable {
     ///   - lifetime: How long the session lasts without use.
     ///   - timeout: How long to wait; nil for the default.
     /// - Throws: ``ProposalError``.
+    @_documentation(visibility: internal)
     @available(*, deprecated, message: "pass a Duration")
     @_disfavoredOverload
     public func openSession(lifetime: Interval = .seconds(60), timeout: Interval? = nil)
@@ -65,6 +69,7 @@ extension RaftNode where Machine: ~Copyable {
     ///   - session: An open session.
     ///   - timeout: How long to wait; nil for the default.
     /// - Throws: ``ProposalError``.
+    @_documentation(visibility: internal)
     @available(*, deprecated, message: "pass a Duration")
     @_disfavoredOverload
     public func keepAlive(_ session: SessionID, timeout: Interval? = nil)
@@ -78,6 +83,7 @@ extension RaftNode where Machine: ~Copyable {
     ///   - session: An open session.
     ///   - timeout: How long to wait; nil for the default.
     /// - Throws: ``ProposalError``.
+    @_documentation(visibility: internal)
     @available(*, deprecated, message: "pass a Duration")
     @_disfavoredOverload
     public func closeSession(_ session: SessionID, timeout: Interval? = nil)
@@ -92,6 +98,7 @@ extension RaftNode where Machine: ~Copyable {
     ///   - body: Computes the result from the state.
     ///   - timeout: How long to wait; nil for the default.
     /// - Throws: ``ReadError``.
+    @_documentation(visibility: internal)
     @available(*, deprecated, message: "pass a Duration")
     @_disfavoredOverload
     public func read<Value: Sendable>(

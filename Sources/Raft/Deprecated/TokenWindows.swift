@@ -7,6 +7,7 @@ extension CommandToken {
     /// - Parameters:
     ///   - bytes: The token's value.
     ///   - window: For how many milliseconds retries are recognized.
+    @_documentation(visibility: internal)
     @available(
         *, deprecated,
         message: "this window is in milliseconds; pass a Duration, such as .seconds(600)"
@@ -20,6 +21,7 @@ extension CommandToken {
     /// - Parameters:
     ///   - bytes: The token's value.
     ///   - window: For how many milliseconds retries are recognized.
+    @_documentation(visibility: internal)
     @available(
         *, deprecated,
         message: "this window is in milliseconds; pass a Duration, such as .seconds(600)"

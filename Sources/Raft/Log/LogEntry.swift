@@ -33,9 +33,11 @@ public struct LogEntry: Sendable, Equatable {
     /// The number of commands in the entry.
     public let commandCount: UInt32
     /// The kind of entry.
+    @_documentation(visibility: internal)
     public let kind: Kind
 
     /// The kinds of log entry.
+    @_documentation(visibility: internal)
     public enum Kind: UInt8, Sendable {
         /// The first entry of a term, which lets the new leader commit (dissertation §3.6.2, §6.4).
         ///
@@ -74,6 +76,7 @@ public struct LogEntry: Sendable, Equatable {
     ///   - time: The entry's cluster time.
     ///   - commandCount: The number of commands.
     ///   - commands: Consecutive command records, as ``ProposalBatch`` writes them.
+    @_documentation(visibility: internal)
     public init(
         kind: Kind, group: GroupID, term: Term, index: LogIndex, time: ClusterTime,
         commandCount: UInt32 = 0, commands: [ArraySlice<UInt8>] = []

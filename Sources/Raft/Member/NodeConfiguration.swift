@@ -56,6 +56,7 @@ public struct NodeConfiguration: Sendable {
     /// The disk space for the entries and snapshots that ``RaftNode/holdLog(_:)`` keeps.
     public var logRetentionBudget: LogRetentionBudget = LogRetentionBudget()
     /// A counter of the bytes that your server sends to its clients. Set it if replies can fill the network link.
+    @_documentation(visibility: internal)
     public var clientTraffic: ClientTraffic?
     /// The size of the log segment that each start creates and fills with zeros.
     var firstSegmentBytes = WriteAheadLog.Options().firstSegmentBytes

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// How much more log a group with full disks can take before its next snapshot.
+@_documentation(visibility: internal)
 public enum LogSpace: UInt8, Sendable {
     /// The log is at most halfway to its growth limit. Any command that does not add data may be proposed.
     case sufficient

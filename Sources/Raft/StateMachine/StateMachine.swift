@@ -239,12 +239,14 @@ public protocol StateMachine: ~Copyable, SendableMetatype {
     /// Whether the state machine wants a copy of the outputs that are cached for retries. The default is `false`.
     ///
     /// If so, the member calls ``take(_:)`` after the current entry's commands.
+    @_documentation(visibility: internal)
     var wantsCachedOutputs: Bool { get }
 
     /// Provides a copy of the outputs that the group keeps for retries.
     ///
     /// Afterwards ``wantsCachedOutputs`` must be `false`.
     /// - Parameter outputs: The outputs, which are the same on all members.
+    @_documentation(visibility: internal)
     mutating func take(_ outputs: CachedOutputs)
 
     // MARK: Crashing commands

@@ -32,4 +32,5 @@ public enum ClientRequest<Command: Sendable>: Sendable {
 }
 
 /// Another name for ``ClientRequest``, for files that also import gRPC.
+@_documentation(visibility: internal)
 public typealias RaftClientRequest<Command: Sendable> = ClientRequest<Command>

@@ -7,6 +7,7 @@ internal import Synchronization
 /// A leader whose replies saturate that link looks like a leader with a faulty link, but a
 /// successor would be no faster. With this count, the leader keeps its role as long as it commits
 /// entries. Give the nodes of one process the same object. This class is thread-safe.
+@_documentation(visibility: internal)
 public final class ClientTraffic: Sendable {
     private let total: Atomic<UInt64> = Atomic(0)
 

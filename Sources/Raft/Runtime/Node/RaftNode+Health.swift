@@ -88,6 +88,7 @@ extension RaftNode where Machine: ~Copyable {
     /// Outside the event loop, it is the same as ``status(_:)``.
     /// - Parameter body: Called once on the event loop, possibly before this method returns. The
     ///   status may have no state hash.
+    @_documentation(visibility: internal)
     public func promptStatus(_ body: @escaping @Sendable (NodeStatus) -> Void) {
         guard eventLoop.isCurrent, lane.isHalfway, lane.member.replica?.health.symptom != nil else {
             return status(body)

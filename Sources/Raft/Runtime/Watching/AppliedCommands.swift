@@ -25,7 +25,7 @@ public struct ExecutedCommand<Command: Sendable, Output: Sendable>: Sendable {
 /// }
 /// ```
 ///
-/// Each executed command appears exactly once. Deduplicated retries and refused commands do not
+/// Each executed command appears exactly once, as an ``ExecutedCommand``. Deduplicated retries and refused commands do not
 /// appear. If the member cannot deliver the next command, the sequence throws
 /// ``AppliedCommandsError``. It finishes when the task is cancelled, or after the last command when
 /// the node stops.
@@ -34,6 +34,7 @@ public struct ExecutedCommand<Command: Sendable, Output: Sendable>: Sendable {
 /// independent of the others. See <doc:ReactingToCommands>.
 public struct AppliedCommands<Machine: StateMachine & ~Copyable>: AsyncSequence, Sendable {
     /// A command with its position and output.
+    @_documentation(visibility: internal)
     public typealias Element = ExecutedCommand<Machine.Command, Machine.Output>
     /// The error that the sequence throws.
     @_documentation(visibility: internal)

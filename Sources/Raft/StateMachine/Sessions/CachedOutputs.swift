@@ -4,6 +4,7 @@
 ///
 /// A state machine that moves data to other groups needs them, so that it can recognize those retries there. See
 /// ``StateMachine/wantsCachedOutputs``.
+@_documentation(visibility: internal)
 public struct CachedOutputs: Sendable {
     /// The output of one command.
     public struct Output: Sendable {
@@ -54,9 +55,11 @@ public struct CachedOutputs: Sendable {
 
 extension StateMachine where Self: ~Copyable {
     /// Always `false`, because the member recognizes retries, so the state machine needs no cached outputs.
+    @_documentation(visibility: internal)
     @inlinable
     public var wantsCachedOutputs: Bool { false }
 
     /// Ignores the outputs that are cached for retries.
+    @_documentation(visibility: internal)
     public mutating func take(_ outputs: CachedOutputs) {}
 }

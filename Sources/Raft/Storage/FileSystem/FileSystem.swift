@@ -143,6 +143,7 @@ public struct FileHandle: Hashable, Sendable {
 /// Another name for ``FileHandle``, for files that also import Foundation.
 ///
 /// To make the plain name mean Foundation's class there, add `import class Foundation.FileHandle`.
+@_documentation(visibility: internal)
 public typealias RaftFileHandle = FileHandle
 
 /// How a file is opened.
