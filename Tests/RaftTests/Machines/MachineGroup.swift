@@ -9,7 +9,7 @@ final class MachineGroup<Machine: StateMachine>: @unchecked Sendable {
     let directory: TemporaryDirectory
     var configure: (inout NodeConfiguration) -> Void = { _ in }
     let events = Locked<[NodeEvent]>([])
-    private let network = InMemoryNetwork()
+    let network = InMemoryNetwork()
     private let addresses: [String]
     private let environment: Machine.Environment
     private var lives: [Int: (node: RaftNode<Machine>, task: Task<Void, any Error>)] = [:]

@@ -50,6 +50,22 @@ struct ReadViewTests {
         #expect(member.counts.openViews == 0)
     }
 
+    @Test func `a member that is cut off opens a view only for a stale query`() async throws {
+        let group = try MachineGroup<Durable<ViewedRows>>(members: 3, Locked(ViewedRows.Probe()))
+        let nodes = try await group.startAll()
+        _ = try await nodes[0].propose(1, as: CommandToken([1]))
+        let leader = try #require(await nodes[0].status().leader)
+        let follower = try #require(nodes.first { $0.member != leader })
+        #expect(try await follower.query { view, _ in view.rows } == [1])
+        group.network.isolate(follower.member)
+        _ = try await nodes[Int(leader.rawValue) - 1].propose(2)
+        #expect(try await follower.query(.stale) { view, _ in view.rows } == [1])
+        await #expect(throws: ReadError.self) {
+            try await follower.query(timeout: .milliseconds(50)) { view, _ in view.rows }
+        }
+        for member in 1...3 { try await group.stop(member) }
+    }
+
     @Test func `a query waits for a free view, and is refused if too many wait`() async throws {
         defer { blocker.release() }
         let member = try await ViewedMember { $0.core.waitingReads = 2 }
