@@ -13,12 +13,15 @@ extension Applier where Machine: ~Copyable {
         while clearLeftovers() {}
     }
 
+    @discardableResult
     mutating func writeBackup(
-        at origin: Origin, of identity: Identity, in directory: any FileSystem
-    ) throws(RaftError) {
+        at origin: Origin, of identity: Identity, as path: String = Backup.path,
+        in directory: any FileSystem
+    ) throws(RaftError) -> Backup {
         while clearLeftovers() {}
         var need: SnapshotNeed = .begin
-        try Backup.write(origin, of: identity, in: directory) { () throws(RaftError) -> [UInt8]? in
+        return try Backup.write(origin, of: identity, as: path, in: directory) {
+            () throws(RaftError) -> [UInt8]? in
             guard need != .nothing else { return nil }
             try settleValues()
             guard let part = capture(need, until: { $0 >= 1 << 20 }), part.progress != .overrun

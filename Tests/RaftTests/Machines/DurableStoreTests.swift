@@ -14,7 +14,7 @@ struct DurableStoreTests {
         try await group.start().insert(1)
         try await group.stop()
         let files = try FileRows(directory: group.path() + "/machine", probe)
-        let header = try #require(DurableHeader(files.metadata(for: 0)))
+        let header = try #require(DurableHeader(try files.metadata(for: 0)))
         let location = DurableLocation(
             dataDirectory: group.path(), cluster: header.cluster, snapshot: .zero
         ) { false }

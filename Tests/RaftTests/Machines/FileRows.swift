@@ -35,6 +35,11 @@ final class FileRows: DurableStateMachine {
         var metadata: [Int: [UInt8]] = [:]
     }
 
+    /// While a file of this name exists beside the rows, opening them reports damage.
+    static let damagedFile = "damaged"
+    /// While a file of this name exists beside the rows, reading a cached reply reports damage.
+    static let damagedRepliesFile = "damaged-replies"
+
     private(set) var contents = Contents()
     private let directory: String
     private let probe: Locked<Probe>
@@ -49,6 +54,7 @@ final class FileRows: DurableStateMachine {
             $0.firstDirectory = $0.firstDirectory ?? directory
             return $0.mistake == .sharesFile ? $0.firstDirectory ?? "" : directory
         }
+        try checkDamage(Self.damagedFile)
         guard Files.exists(self.directory + "/rows") else { return }
         var reader = ByteReader(try Files.readAll(self.directory + "/rows", limit: 1 << 30))
         contents = try reader.decode()
@@ -86,7 +92,14 @@ final class FileRows: DurableStateMachine {
         try Self.store(contents, in: directory)
     }
 
-    func metadata(for key: Int64) -> [UInt8]? { contents.metadata[Int(key)] }
+    func metadata(for key: Int64) throws -> [UInt8]? {
+        if key > 0 { try checkDamage(Self.damagedRepliesFile) }
+        return contents.metadata[Int(key)]
+    }
+
+    private func checkDamage(_ name: String) throws {
+        if Files.exists("\(directory)/\(name)") { throw RaftError(.logDamaged, "malformed page") }
+    }
 
     private func checkSnapshot(step: Int) throws {
         guard probe.withLock({ $0.failingSnapshotStep }) == step else { return }

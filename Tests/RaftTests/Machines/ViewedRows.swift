@@ -94,7 +94,7 @@ final class ViewedRows: ReadViewStateMachine {
         try base.commit(metadata: metadata)
     }
 
-    func metadata(for key: Int64) -> [UInt8]? { base.metadata(for: key) }
+    func metadata(for key: Int64) throws -> [UInt8]? { try base.metadata(for: key) }
 
     func snapshot() throws -> SnapshotParts { try base.snapshot() }
 

@@ -35,7 +35,7 @@ public final class Durable<Machine: DurableStateMachine>: StateMachine {
         }
     }
 
-    private init(store: DurableStore<Machine>) { self.store = store }
+    init(store: DurableStore<Machine>) { self.store = store }
 
     deinit {
         views?.close()
@@ -65,11 +65,16 @@ public final class Durable<Machine: DurableStateMachine>: StateMachine {
         restoring reader: inout ByteReader, at location: DurableLocation?,
         _ environment: Environment
     ) throws(DecodingFailure) {
-        let executed: ExecutionCount = try ExecutionCount(from: &reader)
+        let start: Int = reader.position
+        guard let executed = try? ExecutionCount(from: &reader) else {
+            throw .notDurable(at: start)
+        }
+        // Only a restore checks the parts, so that a restart with current files does not read them again.
+        let parts: ByteReader = reader
         let store: DurableStore<Machine> = DurableStore(
             at: location, environment, snapshot: executed
         ) {
-            nil
+            if !parts.holdsSnapshotParts { throw DecodingFailure.notDurable(at: start) }
         } restore: { directory in
             try Machine.restore(
                 {
@@ -79,6 +84,9 @@ public final class Durable<Machine: DurableStateMachine>: StateMachine {
                 }, into: directory, environment)
             // The state machine may have ignored the error, and left incomplete files.
             try location?.checkStop()
+        }
+        if let error = store.openingError as? DecodingFailure, error == .notDurable(at: start) {
+            throw error
         }
         _ = try reader.skip(reader.remaining)
         self.init(store: store)

@@ -22,10 +22,10 @@ struct DurableOpening<Machine: DurableStateMachine> {
 
     /// Opens the existing files, or rebuilds them from the snapshot if that loses nothing.
     /// - Parameters:
-    ///   - verify: Returns an error if the snapshot cannot be restored. It is called before any file is changed.
+    ///   - verify: Throws if the snapshot cannot be restored. It is called before any file is changed.
     ///   - restore: Fills an empty directory from the snapshot.
-    /// - Throws: ``OpeningFailure``, or an error of the disk or the state machine.
-    func open(verify: () -> RaftError?, restore: (String) throws -> Void) throws -> Opened {
+    /// - Throws: ``OpeningFailure``, or an error of the disk, the state machine or a closure.
+    func open(verify: () throws -> Void, restore: (String) throws -> Void) throws -> Opened {
         var mayBeOnlyCopy: Bool = false
         if let location, try !directory.isReplaceable {
             switch try examineFiles(at: location) {
@@ -34,7 +34,7 @@ struct DurableOpening<Machine: DurableStateMachine> {
             case .unverified: mayBeOnlyCopy = true
             }
         }
-        if let error = verify() { throw OpeningFailure(error: error, fault: .member) }
+        try verify()
         if mayBeOnlyCopy { try directory.setAside() }
         try directory.empty()
         try restore(directory.path)
@@ -131,4 +131,12 @@ struct DurableOpening<Machine: DurableStateMachine> {
 struct OpeningFailure: Error {
     let error: RaftError
     let fault: DurableFault
+}
+
+extension POSIXFileSystem {
+    /// Whether this data directory holds the complete files of a durable state machine.
+    var hasDurableMachine: Bool {
+        (try? list("").contains(DurableLocation.marker)) == true
+            && (try? list(DurableLocation.name).contains { $0 != "lost+found" }) == true
+    }
 }

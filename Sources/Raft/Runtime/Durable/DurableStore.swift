@@ -24,12 +24,14 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
     /// True once the member has decided to rebuild files that were damaged before they had matched the log.
     private var isGivenUp: Bool = false
     private(set) var previousFiles: String?
+    /// The error of the disk, the snapshot or the state machine that has kept the state from being opened.
+    private(set) var openingError: (any Error)?
 
     /// Opens the state machine; see ``DurableOpening/open(verify:restore:)``.
     /// - Parameter location: nil for a temporary directory.
     init(
         at location: DurableLocation?, _ environment: Machine.Environment,
-        snapshot: ExecutionCount = ExecutionCount(), verify: () -> RaftError? = { nil },
+        snapshot: ExecutionCount = ExecutionCount(), verify: () throws -> Void = {},
         restore: (String) throws -> Void = { _ in }
     ) {
         isTemporary = location == nil
@@ -47,6 +49,7 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
         } catch let failure as OpeningFailure {
             fail(failure.error, failure.fault)
         } catch {
+            openingError = error
             fail("open its state", error)
         }
     }

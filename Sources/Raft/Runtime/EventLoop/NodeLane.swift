@@ -229,6 +229,11 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
                 ?? Applier<Machine>.restoration(slot.environment, values: disk.valueDirectory),
             copyGuard: copyGuard
         ) { self.report($0) }
+        if Machine._durable == nil, let files = disk.fileSystem as? POSIXFileSystem,
+            files.hasDurableMachine
+        {
+            member.fail(.durableFiles(in: files.location))
+        }
         carryOut(at: moment)
     }
 

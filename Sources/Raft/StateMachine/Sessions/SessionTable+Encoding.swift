@@ -52,6 +52,34 @@ extension SessionTable {
         if header.hasUnfinishedCommands { unfinished = try UnfinishedCommands(from: &reader) }
     }
 
+    /// Returns this table with its cached replies in another encoding.
+    /// - Parameter convert: Returns the new bytes of a reply, or nil. A retry then learns only that its command ran.
+    func convertingReplies(_ convert: ([UInt8]) -> [UInt8]?) throws(DecodingFailure) -> SessionTable
+    {
+        func converted(_ bytes: [UInt8]?, at index: LogIndex) -> [UInt8]? {
+            // A skipped command has index zero, and no output.
+            guard index != .zero else { return bytes }
+            return bytes.flatMap(convert).flatMap { $0.count <= limits.replyBytes ? $0 : nil }
+        }
+        var table: SessionTable = SessionTable(limits)
+        (table.streams, table.tokens, table.unfinished) = (streams, tokens, unfinished)
+        table.tokens.convertReplies(converted)
+        table.restore(
+            nextSession: nextSession, graceEnd: graceEnd, lastSweep: lastSweep, time: time)
+        for (session, highest) in ended.all {
+            try table.restore(ended: session, highest: highest, 0)
+        }
+        for var session in sessions {
+            session.replies = session.replies.map {
+                Reply(
+                    sequence: $0.sequence, index: $0.index, bytes: converted($0.bytes, at: $0.index)
+                )
+            }
+            try table.restore(session, 0)
+        }
+        return table
+    }
+
     /// Skips the header and any standby state of an encoded session table, up to the list of ended sessions.
     static func skipHeader(in reader: inout ByteReader) throws(DecodingFailure) -> SessionHeader {
         let header: SessionHeader = try SessionHeader(from: &reader)

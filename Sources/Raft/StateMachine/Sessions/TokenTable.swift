@@ -112,6 +112,16 @@ struct TokenTable: Sendable {
         }
     }
 
+    /// Replaces every cached reply with the result of `convert`, which also gets the index of its command.
+    mutating func convertReplies(_ convert: ([UInt8]?, LogIndex) -> [UInt8]?) {
+        let old: [Use] = uses
+        self = TokenTable(limits)
+        for var use in old {
+            use.reply = convert(use.reply, use.index)
+            add(use)
+        }
+    }
+
     /// Evicts old idempotency tokens as needed, and returns whether another token now fits into the table.
     private mutating func makeRoom(at now: ClusterTime) -> Bool {
         // The size of the reply is not known yet, so reserve the maximum.

@@ -40,7 +40,8 @@ public struct Backup: Hashable, Sendable, CustomStringConvertible {
 
     /// The name of the backup file in a data directory.
     package static let path = "backup"
-    private static let temporaryPath = "backup.tmp"
+    /// The path at which a backup is written until it is complete.
+    static func temporaryPath(for path: String) -> String { "\(path).tmp" }
     /// The number of bytes of a backup that are read at a time. It exceeds the size of everything that precedes the
     /// client sessions in the file.
     fileprivate static let partBytes = 4 << 20
@@ -142,7 +143,7 @@ extension Backup {
             try attempt { () throws(FileError) in try directory.syncDirectory("") }
             return original
         }
-        return try install(in: directory) { copy throws(RaftError) in
+        return try install(as: Self.path, in: directory) { copy throws(RaftError) in
             try attempt { () throws(FileError) in
                 let file = try source.open(path, .read)
                 defer { source.close(file) }
@@ -156,14 +157,14 @@ extension Backup {
         }
     }
 
-    /// Writes a snapshot as the backup file of a locked directory.
+    /// Writes a snapshot as a backup file. If `directory` is a data directory, it must be locked.
     /// - Parameter nextPart: Returns the next bytes of the sessions and the state machine, or nil after the last
     ///   part.
     static func write(
-        _ origin: Origin, of identity: Identity, in directory: any FileSystem,
+        _ origin: Origin, of identity: Identity, as path: String, in directory: any FileSystem,
         nextPart: () throws(RaftError) -> [UInt8]?
-    ) throws(RaftError) {
-        _ = try install(in: directory) { file throws(RaftError) in
+    ) throws(RaftError) -> Backup {
+        try install(as: path, in: directory) { file throws(RaftError) in
             var (length, checksum) = (0, UInt32(0))
             func append(_ bytes: [UInt8]) throws(RaftError) {
                 try reporting { () throws(FileError) in try directory.write(file, at: length, bytes)
@@ -183,10 +184,12 @@ extension Backup {
         }
     }
 
-    /// Lets `fill` write a temporary file, then syncs and verifies that file and renames it to the backup's path.
+    /// Lets `fill` write a temporary file, then syncs and verifies that file and renames it to `path`.
     private static func install(
-        in directory: any FileSystem, _ fill: (FileHandle) throws(RaftError) -> Void
+        as path: String, in directory: any FileSystem,
+        _ fill: (FileHandle) throws(RaftError) -> Void
     ) throws(RaftError) -> Backup {
+        let temporaryPath: String = temporaryPath(for: path)
         let file = try attempt { () throws(FileError) in try directory.replace(temporaryPath) }
         defer { directory.close(file) }
         do throws(RaftError) {
