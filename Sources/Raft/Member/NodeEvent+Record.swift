@@ -15,6 +15,8 @@ extension NodeEvent {
     package static let stateNotEncoded: String = "the state cannot be encoded"
     /// The prefix of a ``diskTrouble(_:)`` text that has the error of a durable state machine's snapshot.
     static let machineSnapshotFailed: String = "the state machine's snapshot has failed: "
+    /// The prefix of a ``diskTrouble(_:)`` text that names a logged command of which this program ignores a part.
+    static let commandPartIgnored: String = "this program ignores a part of command "
 
     /// The prefix of a ``diskTrouble(_:)`` text that names a ``LogHold`` whose retained entries or state were deleted.
     package static let heldEntriesDeleted: String = "deleted entries that were held for "
@@ -72,6 +74,11 @@ extension NodeEvent {
             LogRecord(
                 "the state machine cannot take a snapshot; will try again when the log has grown",
                 ["error": String(text.dropFirst(Self.machineSnapshotFailed.count))])
+        case .diskTrouble(let text) where text.hasPrefix(Self.commandPartIgnored):
+            LogRecord(
+                "this program ignores a part of a logged command, so a rebuild may give another state; "
+                    + "if you renamed or removed a property, undo that",
+                ["command": String(text.dropFirst(Self.commandPartIgnored.count))])
         case .diskTrouble(let text) where text.hasPrefix(Self.valuesRepaired):
             LogRecord(
                 "repaired damaged values; check this member's disk",

@@ -223,12 +223,13 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
                 views: ViewPool(on: loop, member.configuration.options))
         case .stepped: break
         }
-        disk.startLog(
-            member.configuration,
-            restore: blocking?.thread.restoration(disk.valueDirectory)
-                ?? Applier<Machine>.restoration(slot.environment, values: disk.valueDirectory),
-            copyGuard: copyGuard
-        ) { self.report($0) }
+        var restore: Restoration =
+            blocking?.thread.restoration(disk.valueDirectory)
+            ?? Applier<Machine>.restoration(slot.environment, values: disk.valueDirectory)
+        restore.commandAudit = CommandAudit(Machine.self)
+        disk.startLog(member.configuration, restore: restore, copyGuard: copyGuard) {
+            self.report($0)
+        }
         if Machine._durable == nil, let files = disk.fileSystem as? POSIXFileSystem,
             files.hasDurableMachine
         {

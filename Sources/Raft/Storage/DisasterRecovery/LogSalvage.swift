@@ -88,6 +88,17 @@ struct LogSalvage {
         return last
     }
 
+    /// Passes every readable entry after `index` to `body`, in order, including those after a gap.
+    func forEach(after index: LogIndex, _ body: (LogEntry) throws(RaftError) -> Void)
+        throws(RaftError)
+    {
+        var reader: SegmentReader?
+        defer { reader?.close() }
+        for run in runs where run.last > index {
+            for entry in try entries(of: run, &reader) where entry.index > index { try body(entry) }
+        }
+    }
+
     /// Reads the entries of one batch up to the first damaged one. Each entry has its own checksum.
     private func entries(
         of run: Run, _ reader: inout SegmentReader?

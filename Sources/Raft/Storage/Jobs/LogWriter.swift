@@ -26,6 +26,8 @@ package struct LogWriter: Sendable {
     private var ownsDirectory = false
     /// A description of damage to the identity file, kept until it is reported with the result of the recovery.
     private var identityDamage: String?
+    /// The warning of the ``CommandAudit``, kept in the same way.
+    private var auditWarning: String?
     /// The job that ran out of disk space, followed by all later jobs.
     private var waiting: [Job] = []
 
@@ -267,7 +269,7 @@ package struct LogWriter: Sendable {
                         SnapshotStore.directory, at: 0, "a snapshot is missing, although \(reason)")
             }
         }
-        if let damage = identityDamage.take() { recovered.damage.append(damage) }
+        recovered.damage += [identityDamage.take(), auditWarning.take()].compactMap { $0 }
         try reporting { () throws(FileError) in
             try SnapshotStore.putAside(damage.map(\.index), in: fileSystem)
         }
@@ -351,6 +353,9 @@ package struct LogWriter: Sendable {
                 "the data directory \(fileSystem.location) belongs to \(owner), but this is member "
                     + "\(member)\(group == .first ? "" : ", group \(group.rawValue)"). Check the member "
                     + "id and the directory")
+        }
+        if let founding, founding.isEstablished, !founding.isLegacy {
+            auditWarning = try restore.commandAudit?.run(in: fileSystem, of: founding.identity)
         }
         start = try copyGuard?.admit(founding, in: fileSystem)
         guard let founding, founding.isLegacy else { return founding }

@@ -210,6 +210,8 @@ package struct Restoration: Sendable {
     let migrateCommand: CommandMigration
     /// The member's value files. If nil, the snapshot loader opens the value directory itself.
     let values: ValueDirectory?
+    /// Checks the commands in the log before the member starts; nil if they are not checked.
+    var commandAudit: CommandAudit?
     private let build: Build
 
     package init(
