@@ -121,8 +121,9 @@ package final class MachineJobs<Machine: StateMachine & ~Copyable> {
     /// Creates the state machine of a member without a snapshot. Release the previous one first.
     package func create(for start: MachineStart) -> Applier<Machine> {
         guard let durable = Machine._durable,
-            let location = location(in: start.cluster, snapshot: .zero)
+            var location = location(in: start.cluster, snapshot: .zero)
         else { return Applier(environment, sessions: sessions, abilities: abilities) }
+        location.version = start.origin.versions.machine
         return Applier(
             durable.open(location, environment),
             ReplicatedMetadata(sessions: SessionTable(sessions)), abilities: abilities, steps: 256)

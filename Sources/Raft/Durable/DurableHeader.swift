@@ -1,8 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Identifies the commands that a state machine has executed, by their count and a hash. Unlike a
-/// log index, it stays valid in a backup and on a standby.
+/// Identifies the commands that a state machine has executed, by their count and a hash, and the timers that it has
+/// fired. Unlike a log index, it stays valid in a backup and on a standby.
 struct ExecutionCount: Equatable {
+    /// The number of calls of ``DurableStateMachine/advance(to:)``, and the time of the last one.
+    struct Timers: Equatable {
+        var count: UInt64 = 0
+        var last: ClusterTime = .zero
+    }
+
+    var timers: Timers = Timers()
     private(set) var count: UInt64 = 0
     /// A running hash of the executed commands' log positions, terms and times.
     private var digest: UInt64 = 0
@@ -18,28 +25,32 @@ struct ExecutionCount: Equatable {
 }
 
 extension ExecutionCount: WireCodable {
-    private static var format: UInt8 { 1 }
-
-    /// Reads the format in 1 byte, the number of executed commands in 8 and their hash in 8.
+    /// Reads the format in 1 byte, the number of executed commands in 8 and their hash in 8. Format 2 adds the
+    /// ``timers`` in 16 bytes. It is written only once a timer has fired, so that release 0.4.0 can read other states.
     init(from reader: inout ByteReader) throws(DecodingFailure) {
-        guard try reader.read(UInt8.self) == Self.format else {
-            throw DecodingFailure(
-                "a durable state in format \(Self.format)", at: reader.position - 1)
+        let format: UInt8 = try reader.read()
+        guard format == 1 || format == 2 else {
+            throw DecodingFailure("a durable state in format 1 or 2", at: reader.position - 1)
         }
         (count, digest) = (try reader.read(), try reader.read())
+        guard format == 2 else { return }
+        timers = try Timers(count: reader.read(), last: ClusterTime(milliseconds: reader.read()))
     }
 
     func write(to writer: inout ByteWriter) {
-        writer.write(Self.format)
+        writer.write(UInt8(timers.count == 0 ? 1 : 2))
         writer.write(count)
         writer.write(digest)
+        guard timers.count > 0 else { return }
+        writer.write(timers.count)
+        writer.write(timers.last.milliseconds)
     }
 }
 
 /// The record under metadata key 0 of a ``DurableStateMachine``, which says how much of the log its files reflect.
 ///
-/// It is encoded as its properties in order, followed by their CRC32C. Format 2 adds the byte 2 and ``term``, which
-/// release 0.4.0 ignores.
+/// It is encoded as its properties in order, followed by their CRC32C. Format 2 adds the byte 2, ``term`` and
+/// ``version``, which release 0.4.0 ignores.
 struct DurableHeader {
     var executed: ExecutionCount
     let cluster: ClusterID
@@ -55,6 +66,8 @@ struct DurableHeader {
     var nextKey: Int64 = 1
     /// The term of the entry at ``index``; zero if it is unknown.
     var term: Term = .zero
+    /// The machine version of the state; nil in a header of release 0.4.0. It is 0 before the first migrations.
+    var version: MachineVersion?
 
     private static var format: UInt8 { 2 }
 
@@ -72,6 +85,7 @@ struct DurableHeader {
         for key in [oldestKey, firstKey, nextKey] { writer.write(key) }
         writer.write(Self.format)
         writer.write(term.rawValue)
+        if let version { writer.write(version.rawValue) }
         return writer.sealed
     }
 }
@@ -92,6 +106,7 @@ extension DurableHeader {
             let number = try? reader.read(UInt64.self)
         else { return }
         term = Term(number)
+        version = (try? reader.read(UInt32.self)).map { MachineVersion($0) }
     }
 }
 

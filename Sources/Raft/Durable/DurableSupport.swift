@@ -8,6 +8,8 @@ struct DurableLocation: Sendable {
     let cluster: ClusterID
     /// The index of the snapshot that the member starts from. It applies the log entries after that index.
     let snapshot: LogIndex
+    /// The machine version of that snapshot's state. Without a snapshot, it is the cluster's first version.
+    var version: MachineVersion = .first
     /// Returns true once the member is stopping, so that a restore has to end.
     let isStopping: @Sendable () -> Bool
     /// The term of the snapshot's last entry.
@@ -96,6 +98,10 @@ protocol DurableControl: AnyObject {
     var standing: FileStanding { get }
     /// The path of the files that the member has set aside, if there were any when the state machine was opened.
     var previousFiles: String? { get }
+    /// Records the machine version of a restored state, whose migrations have already run.
+    func resume(in version: MachineVersion)
+    /// Activates a machine version, and runs the migrations up to it that the files do not reflect yet.
+    func adopt(_ version: MachineVersion)
     /// Records that an entry has been applied. Call it after every entry.
     /// - Parameter followsSkip: Whether the entry lies between a skipped command and the decision to skip it.
     func finishEntry(_ entry: LogEnd, followsSkip: Bool)
@@ -124,6 +130,23 @@ extension StateMachine where Self: ~Copyable {
         control.checkForDamage(error)
         return control.failure != nil
     }
+
+    // The following members let a conformance check drive any state machine without an applier.
+
+    /// The error with which a durable state machine has failed; nil for other state machines.
+    package var durableFailure: RaftError? { Self._durable?.control(self).failure }
+
+    /// Tells a durable state machine the version of the snapshot that it was restored from.
+    package func resumeDurable(in version: MachineVersion) {
+        Self._durable?.control(self).resume(in: version)
+    }
+
+    /// Applies a command. Returns nil instead of trapping if a durable state machine fails.
+    package mutating func applyUnlessFailed(_ command: Command, _ context: ApplyContext) -> Output?
+    {
+        guard let durable = Self._durable else { return apply(command, context) }
+        return durable.apply(self, command, context)
+    }
 }
 
 /// The hooks through which generic state machine code calls a ``Durable`` state machine.
@@ -133,4 +156,5 @@ public struct _DurableSupport<Machine: StateMachine & ~Copyable>: Sendable {
         @Sendable (inout ByteReader, DurableLocation, Machine.Environment) throws(DecodingFailure)
             -> Machine
     let control: @Sendable (borrowing Machine) -> any DurableControl
+    let apply: @Sendable (borrowing Machine, Machine.Command, ApplyContext) -> Machine.Output?
 }

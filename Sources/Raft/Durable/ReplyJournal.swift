@@ -36,9 +36,9 @@ struct ReplyJournal {
 
     /// Returns the metadata changes for the state machine's transaction that ends after the entry `last`: the new
     /// header, the buffered replies, and deletions (nil values) of some obsolete replies.
-    mutating func commit(_ executed: ExecutionCount, through last: LogEnd) -> [(
-        key: Int64, value: [UInt8]?
-    )] {
+    mutating func commit(
+        _ executed: ExecutionCount, in version: MachineVersion, through last: LogEnd
+    ) -> [(key: Int64, value: [UInt8]?)] {
         let end: Int64 = min(header.firstKey, header.oldestKey + Self.deletionsPerCommit)
         var changes: [(key: Int64, value: [UInt8]?)] = (header.oldestKey..<end).map { ($0, nil) }
         if !uncommitted.bytes.isEmpty {
@@ -46,7 +46,7 @@ struct ReplyJournal {
             header.nextKey += 1
         }
         (header.oldestKey, header.executed) = (end, executed)
-        (header.index, header.term) = (last.index, last.term)
+        (header.index, header.term, header.version) = (last.index, last.term, version)
         return [(0, header.encoded)] + changes
     }
 

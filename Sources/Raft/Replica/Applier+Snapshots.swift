@@ -264,7 +264,7 @@ extension Applier where Machine: ~Copyable {
             applier = try load(
                 (values == nil ? nil : saved.local?.body) ?? saved.body, environment,
                 sessions: sessions, abilities: abilities, steps: steps, values: values,
-                location: location)
+                location: location, versions: origin.versions)
         } catch {
             throw saved.failure ?? values?.files.failure
                 ?? RaftError(
@@ -287,7 +287,8 @@ extension Applier where Machine: ~Copyable {
     /// Decodes the sessions and the state machine from a stream, so that the whole snapshot need not be in memory.
     private static func load(
         _ state: StoredState, _ environment: Machine.Environment, sessions limits: SessionLimits,
-        abilities: Abilities, steps: Int, values: ValueService?, location: DurableLocation?
+        abilities: Abilities, steps: Int, values: ValueService?, location: DurableLocation?,
+        versions: Versions
     ) throws(DecodingFailure) -> Applier {
         func decode(_ reader: consuming ByteReader) throws(DecodingFailure) -> Applier {
             let table = try ReplicatedMetadata(from: &reader, limits)
@@ -297,7 +298,8 @@ extension Applier where Machine: ~Copyable {
                 try reader.finish()
                 return Applier(machine, table, abilities: abilities, steps: steps)
             }
-            if let location, let durable = Machine._durable {
+            if var location, let durable = Machine._durable {
+                location.version = table.standby.stateVersion(own: versions)
                 return Applier(
                     try durable.restore(&reader, location, environment), table,
                     abilities: abilities, steps: steps)

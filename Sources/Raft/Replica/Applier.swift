@@ -132,6 +132,7 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
             throw Self.unsupported("the cluster was created with \(versions)", abilities)
         }
         machine.adopt(versions.machine)
+        durable?.commit()
     }
 
     /// Sets the versions, index and time from the metadata of the snapshot that the state machine was restored from.
@@ -139,6 +140,7 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
         versions = origin.versions
         index = origin.last.index
         now = origin.time
+        durable?.resume(in: holder.standby.stateVersion(own: versions))
         guard holder.standby.isStandby else { return }
         Machine._standby?.restore(&machine, exchange(&holder.standby.localState, with: []))
     }

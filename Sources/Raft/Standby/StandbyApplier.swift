@@ -30,7 +30,11 @@ final class StandbyApplier<Machine: StateMachine & ~Copyable> {
         }
         if let step { return try begin(step, &applier) }
         let risen: Versions = try applier.risenVersions(entry)
-        if risen.rises(above: applier.versions) { applier.versions = risen }
+        if risen.rises(above: applier.versions) {
+            applier.versions = risen
+            // A durable state without a source migrates now, because a snapshot records no other version for it.
+            applier.durable?.adopt(holder.standby.stateVersion(own: risen))
+        }
         if let command = entry.skippedCommand { applier.forgetSkip(of: command) }
         let outputs: [AppliedCommand<Machine.Output>]
         let last: UInt64?

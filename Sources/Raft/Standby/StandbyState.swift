@@ -39,6 +39,9 @@ public struct StandbyState: Sendable {
     /// How much of the source's snapshot has arrived; `nil` if no copy is in progress.
     public var copiedBytes: Int? { copy?.byteCount }
 
+    /// The machine version of a durable state: the source cluster's once a copy is installed, or else the group's own.
+    func stateVersion(own: Versions) -> MachineVersion { (source?.versions ?? own).machine }
+
     mutating func discard() {
         (position, hasEnded, failure, copy) = (nil, false, nil, nil)
         (queue, pendingBytes) = (Queue(), 0)

@@ -15,6 +15,13 @@ public struct CommandLabel: Hashable, Sendable {
         self.name = String(name.unicodeScalars.prefix(64))
         self.isSkippable = isSkippable
     }
+
+    /// Creates a skippable label with the name of a command's enum case, or else of its type.
+    init<Command>(naming command: Command) {
+        let mirror: Mirror = Mirror(reflecting: command)
+        let isEnum: Bool = mirror.displayStyle == .enum
+        self.init(isEnum ? mirror.children.first?.label ?? "\(command)" : "\(Command.self)")
+    }
 }
 
 extension StateMachine where Self: ~Copyable {
@@ -24,10 +31,7 @@ extension StateMachine where Self: ~Copyable {
 
     /// Returns a skippable label with the name of the command's enum case, or else of its type.
     public static func label(of command: borrowing Command) -> CommandLabel {
-        let value: Any = copy command
-        let mirror: Mirror = Mirror(reflecting: value)
-        guard mirror.displayStyle == .enum else { return CommandLabel("\(Command.self)") }
-        return CommandLabel(mirror.children.first?.label ?? "\(value)")
+        CommandLabel(naming: copy command)
     }
 
     /// Returns `nil`, so the proposer of a command that the group skips after crashes gets a

@@ -15,6 +15,11 @@ public protocol DurableStateMachine: AnyObject, SendableMetatype {
     associatedtype Output: Codable & Sendable
     /// The external values that the state machine is opened with.
     associatedtype Environment: Sendable = Void
+    /// The result of ``migrate(to:)``. Do not declare it: it is `Void` if you implement that method.
+    ///
+    /// It tells the library, without a call, whether a new machine version needs a transaction.
+    @_documentation(visibility: internal)
+    associatedtype MigrationResult = Never?
 
     // MARK: Required
 
@@ -66,12 +71,43 @@ public protocol DurableStateMachine: AnyObject, SendableMetatype {
 
     // MARK: Optional
 
-    /// Opens a transaction, for any number of commands and one commit. The default implementation does nothing.
+    /// Opens a transaction, for any number of changes and one commit. The default implementation does nothing.
     /// - Throws: If the transaction cannot be opened.
     func beginTransaction() throws
 
     /// A hash of the state without the metadata, which members compare. It is read after every commit. The default is `nil`.
     var stateHash: UInt64? { get }
+
+    /// Returns the hash that members compare. Implement it instead of ``stateHash`` if reading the hash can fail.
+    /// - Throws: If the hash cannot be read.
+    func readStateHash() throws -> UInt64?
+
+    // MARK: Timers
+
+    /// The time of the earliest timer, or `nil` if there is none, which is the default.
+    ///
+    /// Derive it from the stored state, including the changes of the open transaction. The node reads it after it opens
+    /// the state, and after each entry that has changed the state. It may do so outside a transaction.
+    /// - Throws: If the state cannot be read.
+    var nextDeadline: ClusterTime? { get throws }
+
+    /// Fires the timers that are due, in the open transaction.
+    ///
+    /// The node calls it before an entry's commands, but only if ``nextDeadline`` is at or before the entry's time.
+    /// If no entry arrives by then, the leader appends one. See <doc:SchemaMigrations>.
+    /// - Parameter now: The entry's cluster time.
+    /// - Throws: If this member cannot do the work. The member stops, and tries again at its next start.
+    func advance(to now: ClusterTime) throws
+
+    // MARK: Upgrades
+
+    /// Changes the state from the previous machine version to `version`, in the open transaction. Return nothing.
+    ///
+    /// Each version from 1 on takes effect once, in order, and at the same position in the log on all members. A new
+    /// cluster runs the migrations up to its first active version before any command. See <doc:SchemaMigrations>.
+    /// - Parameter version: The version that becomes active.
+    /// - Throws: If the migration fails. The member stops without a commit, and tries again at its next start.
+    func migrate(to version: MachineVersion) throws -> MigrationResult
 
     /// The machine versions that this program supports; see ``StateMachine/machineVersions``. The
     /// active version is ``ApplyContext/version``.
@@ -79,6 +115,21 @@ public protocol DurableStateMachine: AnyObject, SendableMetatype {
 
     /// Returns the lowest machine version that can run a command. See ``StateMachine/requiredVersion(of:)``.
     static func requiredVersion(of command: Command) -> MachineVersion
+
+    // MARK: Crashing commands
+
+    /// Names a command at which members crash, and says whether it may be skipped. See <doc:CrashingCommands>.
+    static func label(of command: Command) -> CommandLabel
+
+    /// Returns the output of a command that the group has decided to skip, because it crashes members.
+    ///
+    /// It is static, because a skipped command changes no state. A restart may call it again.
+    /// - Parameters:
+    ///   - command: The command that crashed the members.
+    ///   - context: The command's cluster time and position in the log.
+    /// - Returns: An output that reports the failure, also to retries. With `nil`, the default, callers get
+    ///   ``ProposalError/Rejection/malformed``.
+    static func skip(_ command: Command, _ context: ApplyContext) -> Output?
 }
 
 /// Returns the next part of a snapshot, or `nil` after the last one.
@@ -94,9 +145,31 @@ extension DurableStateMachine {
     /// Always `nil`, so members do not compare their states.
     public var stateHash: UInt64? { nil }
 
+    /// Returns ``stateHash``.
+    public func readStateHash() throws -> UInt64? { stateHash }
+
+    /// Always `nil`, which suits a state machine without timers.
+    public var nextDeadline: ClusterTime? { nil }
+
+    /// Does nothing, which suits a state machine without timers.
+    public func advance(to now: ClusterTime) throws {}
+
+    /// Stands in for a state machine without migrations. The library never calls it.
+    @_documentation(visibility: internal)
+    public func migrate(to version: MachineVersion) throws -> Never? { nil }
+
+    /// Whether the state machine implements ``migrate(to:)``.
+    package static var hasMigrations: Bool { MigrationResult.self == Void.self }
+
     /// By default, the state machine supports only machine version 1.
     public static var machineVersions: ClosedRange<MachineVersion> { .first ... .first }
 
     /// Returns the first machine version, so every command is accepted.
     public static func requiredVersion(of command: Command) -> MachineVersion { .first }
+
+    /// Returns a skippable label with the name of the command's enum case, or else of its type.
+    public static func label(of command: Command) -> CommandLabel { CommandLabel(naming: command) }
+
+    /// Returns `nil`, so a skipped command is rejected.
+    public static func skip(_ command: Command, _ context: ApplyContext) -> Output? { nil }
 }

@@ -6,7 +6,8 @@ extension Conformance {
     /// Checks that members with the old and the new state machine can form one cluster during a rolling upgrade.
     ///
     /// For this check, keep a copy of the released state machine in your tests. Both state machines run under the
-    /// highest machine version that the old one supports.
+    /// highest machine version that the old one supports. Each must decode the other's commands.
+    /// Wrap a durable state machine in `Durable`. The check then also runs its new migrations on the resulting state.
     /// - Parameters:
     ///   - old: The released state machine's type, and its environment.
     ///   - new: The next state machine's type, and its environment.
@@ -25,6 +26,7 @@ extension Conformance {
                 try cluster.apply(next(&random), at: LogIndex(number + 1))
                 if number % 50 == 49 { try cluster.exchangeSnapshots() }
             }
+            try cluster.activateNewest()
             return nil
         } catch {
             return error
@@ -68,6 +70,7 @@ private final class MixedVersions<Old: StateMachine & ~Copyable, New: StateMachi
         }
         old.adopt(version)
         new.adopt(version)
+        try checkFailures()
     }
 
     func apply(_ command: New.Command, at index: LogIndex) throws(SimulationFailure) {
@@ -82,18 +85,21 @@ private final class MixedVersions<Old: StateMachine & ~Copyable, New: StateMachi
                 cause:
                     "An upgraded leader would commit this command, and all other members would stop.",
                 fix:
-                    "Add a version to machineVersions, and return it from requiredVersion(of:) for this command."
+                    "If you have changed an existing command, undo that. For a new command, add a version to machineVersions, and return it from requiredVersion(of:)."
             )
         }
+        try checkLogged(oldCommand)
+        let now: ClusterTime = ClusterTime(
+            milliseconds: 1_800_000_000_000 + 100 * Int64(index.rawValue))
         let context: ApplyContext = ApplyContext(
-            index: index, term: Term(1),
-            now: ClusterTime(milliseconds: 1_800_000_000_000 + 100 * Int64(index.rawValue)),
-            version: version)
+            index: index, term: Term(1), now: now, version: version)
         old.advance(to: context.now)
         new.advance(to: context.now)
-        let (expected, output): (Old.Output, New.Output) = (
-            old.apply(oldCommand, context), new.apply(command, context)
+        let results: (Old.Output?, New.Output?) = (
+            old.applyUnlessFailed(oldCommand, context), new.applyUnlessFailed(command, context)
         )
+        try checkFailures()
+        guard case (let expected?, let output?) = results else { return }
         let seenByOld: Old.Output? = try? decode(
             encode { New.write(output: output, to: &$0) }, Old.readOutput)
         let bytes: [UInt8] = encode { Old.write(output: expected, to: &$0) }
@@ -109,6 +115,35 @@ private final class MixedVersions<Old: StateMachine & ~Copyable, New: StateMachi
         }
     }
 
+    /// Checks that the new program can replay a command as the old one has logged it.
+    private func checkLogged(_ command: Old.Command) throws(SimulationFailure) {
+        let logged: [UInt8] = encode { Old.write(command: command, to: &$0) }
+        guard (try? decode(logged, New.readCommand)) == nil else { return }
+        throw failure(
+            "the new program cannot decode the old program's \(ValueTree.summary(of: command))",
+            cause: "The log has such commands, so an upgraded member could not rebuild its state.",
+            fix:
+                "Leave the old case as it is. Add a new case, or an optional property, in a new machine version."
+        )
+    }
+
+    /// Runs the new program's migrations on the state that the commands have left.
+    func activateNewest() throws(SimulationFailure) {
+        guard New._durable != nil else { return }
+        new.adopt(New.machineVersions.upperBound)
+        try checkFailures()
+    }
+
+    private func checkFailures() throws(SimulationFailure) {
+        guard let error = old.durableFailure ?? new.durableFailure else { return }
+        throw failure(
+            "the \(old.durableFailure == nil ? "new" : "old") program fails: \(error.message)",
+            cause: "All members with that program would stop.",
+            fix:
+                "Make each migration work on any state that the previous version can leave, and keep the old schema in use until then."
+        )
+    }
+
     /// Restores the old state machine from the new one's snapshot, and the new state machine from the old one's.
     func exchangeSnapshots() throws(SimulationFailure) {
         var fromOld: ByteReader = ByteReader(Applier<Old>.bytes(of: old.capture()))
@@ -118,6 +153,8 @@ private final class MixedVersions<Old: StateMachine & ~Copyable, New: StateMachi
             old = try Old(restoring: &fromNew, environments.old)
             try fromOld.finish()
             try fromNew.finish()
+            old.resumeDurable(in: version)
+            new.resumeDurable(in: version)
         } catch {
             throw failure(
                 "one program cannot restore the other's snapshot: \(error)",
@@ -126,6 +163,7 @@ private final class MixedVersions<Old: StateMachine & ~Copyable, New: StateMachi
                     "Make new properties optional, and keep the old ones until the new version is active."
             )
         }
+        try checkFailures()
     }
 
     private func changedBehavior(_ found: String) -> SimulationFailure {

@@ -9,15 +9,21 @@ final class MachineGroup<Machine: StateMachine>: @unchecked Sendable {
     let directory: TemporaryDirectory
     var configure: (inout NodeConfiguration) -> Void = { _ in }
     let events = Locked<[NodeEvent]>([])
-    let network = InMemoryNetwork()
+    let network: InMemoryNetwork
     private let addresses: [String]
     private let environment: Machine.Environment
     private var lives: [Int: (node: RaftNode<Machine>, task: Task<Void, any Error>)] = [:]
 
     init(members: Int = 1, _ environment: Machine.Environment) throws {
-        directory = try TemporaryDirectory()
+        (directory, network) = (try TemporaryDirectory(), InMemoryNetwork())
         addresses = (1...members).map { "member-\($0)" }
         self.environment = environment
+    }
+
+    /// Creates a group that runs another program on the directories and the network of `other`.
+    init<Other>(upgrading other: MachineGroup<Other>, _ environment: Machine.Environment) {
+        (directory, addresses, network) = (other.directory, other.addresses, other.network)
+        (configure, self.environment) = (other.configure, environment)
     }
 
     deinit { for life in lives.values { life.node.stop() } }

@@ -104,7 +104,33 @@ public final class Durable<Machine: DurableStateMachine>: StateMachine {
     }
 
     /// The state machine's hash, or `nil` while its files are ahead of the applied index, as after a restart.
-    public var stateHash: UInt64? { store.replayEnd == nil ? try? machine.stateHash : nil }
+    public var stateHash: UInt64? {
+        guard store.replayEnd == nil else { return nil }
+        return store.attempt(to: "read its hash") { try $0.readStateHash() } ?? nil
+    }
+
+    /// Returns the state machine's label for a command.
+    public static func label(of command: Command) -> CommandLabel { Machine.label(of: command) }
+
+    /// Returns the state machine's output for a skipped command.
+    public func skip(_ command: Command, _ context: ApplyContext) -> Output? {
+        Machine.skip(command, context)
+    }
+
+    /// The state machine's next timer.
+    public var nextDeadline: ClusterTime? { store.deadline }
+
+    /// Fires the state machine's timers that are due.
+    public func advance(to now: ClusterTime) {
+        store.advance(to: now)
+        store.commitIfTemporary()
+    }
+
+    /// Runs the state machine's migrations up to a version.
+    public func adopt(_ version: MachineVersion) {
+        store.adopt(version)
+        store.commitIfTemporary()
+    }
 
     /// The hooks through which the library opens and commits the state.
     public static var _durable: _DurableSupport<Durable>? {
@@ -113,24 +139,29 @@ public final class Durable<Machine: DurableStateMachine>: StateMachine {
             restore: { reader, location, environment throws(DecodingFailure) in
                 try Durable(restoring: &reader, at: location, environment)
             },
-            control: { $0.store })
+            control: { $0.store }, apply: { $0.applyAndCommit($1, $2) })
     }
 
     // MARK: Commands
 
     /// Applies and commits one command in a test, and traps if that fails. A node never calls it.
     public func apply(_ command: Command, _ context: ApplyContext) -> Output {
-        let output: Output? = store.apply(command, context)
-        store.commitIfTemporary()
-        guard let output, store.failure == nil else {
+        guard let output = applyAndCommit(command, context) else {
             preconditionFailure(store.failure?.message ?? "")
         }
         return output
     }
 
+    private func applyAndCommit(_ command: Command, _ context: ApplyContext) -> Output? {
+        let output: Output? = store.apply(command, context)
+        store.commitIfTemporary()
+        return store.failure == nil ? output : nil
+    }
+
     /// Applies those commands of an entry that the state does not reflect yet.
     @_documentation(visibility: internal)
     public func applyBatch(_ batch: inout ApplyBatch<Durable>) {
+        if !batch.isContinued { store.advance(to: batch.context.now) }
         while let head = batch.next() {
             do throws(DecodingFailure) { try apply(head, of: &batch) } catch {
                 batch.stop(at: head, error)
@@ -146,14 +177,15 @@ public final class Durable<Machine: DurableStateMachine>: StateMachine {
     private func apply(_ head: CommandHead, of batch: inout ApplyBatch<Durable>)
         throws(DecodingFailure)
     {
+        // A replayed command is decoded too, because a rebuild would have to apply it.
+        var reader: ByteReader = batch.payload(of: head)
+        let command: Command = try Self.readCommand(from: &reader)
+        try reader.finish()
         guard store.replayEnd == nil else {
             let reply: [UInt8]? = store.replay(head, batch.context)
             if head.keepsOutput { batch.cache(reply, of: head) }
             return
         }
-        var reader: ByteReader = batch.payload(of: head)
-        let command: Command = try Self.readCommand(from: &reader)
-        try reader.finish()
         guard let output = store.apply(command, batch.context) else { return }
         if head.keepsOutput {
             var writer: ByteWriter = ByteWriter()

@@ -5,9 +5,11 @@ struct DurableOpening<Machine: DurableStateMachine> {
     /// An open state machine, and the relation of its files to the log.
     struct Opened {
         let machine: Machine
+        /// The machine version of the state at the snapshot. It is 0 in new files, before the first migrations.
+        let version: MachineVersion
         /// The journal in the state machine's metadata; nil in a temporary directory.
         var journal: ReplyJournal?
-        /// The last entry that the files reflect, if they contain commands that the snapshot lacks.
+        /// The last entry that the files reflect, if they contain changes that the snapshot lacks.
         var replayEnd: LogIndex?
         /// True if the metadata lacks cached replies that the replay needs for the session table.
         var lacksReplies: Bool = false
@@ -38,15 +40,17 @@ struct DurableOpening<Machine: DurableStateMachine> {
         if mayBeOnlyCopy { try directory.setAside() }
         try directory.empty()
         try restore(directory.path)
-        var journal: ReplyJournal?
+        var (journal, version): (ReplyJournal?, MachineVersion) = (nil, MachineVersion(0))
         if let location {
+            if location.snapshot > .zero { version = location.version }
             // Restored files have no header, or that of another member. So the new header is synced before the
             // marker is written, or a power cut could leave complete files that the member does not recognize.
-            journal = try beginJournal(at: location)
+            journal = try beginJournal(at: location, in: version)
             try directory.markComplete()
         }
         return Opened(
-            machine: try Machine(directory: directory.path, environment), journal: journal)
+            machine: try Machine(directory: directory.path, environment), version: version,
+            journal: journal)
     }
 
     /// What the member can do with its existing files.
@@ -72,8 +76,12 @@ struct DurableOpening<Machine: DurableStateMachine> {
             throw refusal(
                 "belong to cluster \(header.cluster), but the log to cluster \(location.cluster)")
         }
-        var opened: Opened = Opened(machine: machine, journal: ReplyJournal(header))
-        if header.executed == snapshot { return .usable(opened) }
+        var opened: Opened = Opened(
+            machine: machine, version: location.version, journal: ReplyJournal(header))
+        // A migration changes the state without a command.
+        let isSameVersion: Bool =
+            !Machine.hasMigrations || header.version ?? .first == location.version
+        if header.executed == snapshot, isSameVersion { return .usable(opened) }
         if header.index > location.snapshot {
             opened.replayEnd = header.index
             opened.lacksReplies = header.repliesAfter > snapshot.count
@@ -109,11 +117,13 @@ struct DurableOpening<Machine: DurableStateMachine> {
 
     /// Commits the first header, and closes the state machine again.
     @inline(never)
-    private func beginJournal(at location: DurableLocation) throws -> ReplyJournal {
+    private func beginJournal(at location: DurableLocation, in version: MachineVersion) throws
+        -> ReplyJournal
+    {
         let machine: Machine = try Machine(directory: directory.path, environment)
         var header: DurableHeader = DurableHeader(
             executed: snapshot, cluster: location.cluster, index: location.snapshot,
-            repliesAfter: snapshot.count)
+            repliesAfter: snapshot.count, version: version)
         // Files that were restored from a snapshot may contain the metadata of the member that took the snapshot. Mark
         // the replies which that member cached there for deletion.
         if let other = DurableHeader(try machine.metadata(for: 0)) {

@@ -2,7 +2,7 @@
 
 /// Runs the transactions of a ``DurableStateMachine``, and records its first failure.
 ///
-/// During a replay, it does not pass on the commands that the state machine has already committed.
+/// During a replay, it does not pass on the commands, timers and migrations that the state machine has already committed.
 final class DurableStore<Machine: DurableStateMachine>: DurableControl {
     private(set) var failure: RaftError?
     private(set) var fault: DurableFault?
@@ -17,6 +17,10 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
     private var journal: ReplyJournal?
     /// The last entry that has been applied or replayed. Its term is zero until there is one after the snapshot.
     private var last: LogEnd
+    /// The machine version of the state as of ``last``. It is 0 in new files, until the first version is adopted.
+    private var version: MachineVersion = .first
+    /// The state machine's next timer, once it has been read after the latest change.
+    private var knownDeadline: ClusterTime??
     private let isTemporary: Bool
     private var isInTransaction: Bool = false
     /// True if the state machine's metadata lacks cached replies that the replay needs for the session table.
@@ -43,7 +47,7 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
                 directory: directory, location: location, environment: environment,
                 snapshot: snapshot
             ).open(verify: verify, restore: restore)
-            (machine, journal) = (opened.machine, opened.journal)
+            (machine, journal, version) = (opened.machine, opened.journal, opened.version)
             (replayEnd, lacksReplies) = (opened.replayEnd, opened.lacksReplies)
             previousFiles = directory.previousFiles
         } catch let failure as OpeningFailure {
@@ -125,12 +129,18 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
     /// - Returns: nil if the state machine has failed.
     func apply(_ command: Machine.Command, _ context: ApplyContext) -> Machine.Output? {
         executed.add(context)
+        guard let machine = beginChange() else { return nil }
+        do { return try machine.apply(command, context) } catch { fail(in: context, error) }
+        return nil
+    }
+
+    /// Begins a transaction if there is none, and returns the state machine unless it has failed.
+    private func beginChange() -> Machine? {
+        knownDeadline = .none
         if !exchange(&isInTransaction, with: true) {
             attempt(to: "begin a transaction") { try $0.beginTransaction() }
         }
-        guard failure == nil, let machine else { return nil }
-        do { return try machine.apply(command, context) } catch { fail(in: context, error) }
-        return nil
+        return failure == nil ? machine : nil
     }
 
     /// Stores the reply of the command that was just applied in the open transaction, so that
@@ -162,7 +172,9 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
         last = entry
         guard entry.index == replayEnd else { return }
         replayEnd = nil
-        if executed == journal?.header.executed {
+        if let header = journal?.header, header.executed == executed,
+            !Machine.hasMigrations || header.version ?? version == version
+        {
             // The replay has shown that the snapshot and the log contain every command that the files reflect.
             if lacksReplies { replaceFiles("lack cached replies") }
         } else if followsSkip {
@@ -175,13 +187,57 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
     func commit() {
         guard exchange(&isInTransaction, with: false) else { return }
         attempt(to: "commit") {
-            try $0.commit(metadata: journal?.commit(executed, through: last) ?? [])
+            try $0.commit(metadata: journal?.commit(executed, in: version, through: last) ?? [])
         }
     }
 
     /// Commits the open transaction if the files are in a temporary directory. Such a state machine
     /// runs outside a member, so nothing else calls ``commit()``.
     func commitIfTemporary() { if isTemporary { commit() } }
+
+    // MARK: Timers and migrations
+
+    var deadline: ClusterTime? {
+        if case .none = knownDeadline {
+            knownDeadline = attempt(to: "read its next deadline") { try $0.nextDeadline }
+        }
+        return knownDeadline ?? nil
+    }
+
+    /// Fires the timers that are due, unless the files already reflect this entry.
+    func advance(to now: ClusterTime) {
+        guard replayEnd == nil else {
+            // The files cannot tell which earlier entries fired a timer. But the log must have the last such entry.
+            if let stored = journal?.header.executed.timers, stored.last == now {
+                executed.timers = stored
+            }
+            return
+        }
+        guard let deadline, deadline <= now, let machine = beginChange() else { return }
+        executed.timers = ExecutionCount.Timers(count: executed.timers.count &+ 1, last: now)
+        do { try machine.advance(to: now) } catch { fail(inHook: "fire its timers", error) }
+    }
+
+    func resume(in version: MachineVersion) { self.version = version }
+
+    func adopt(_ active: MachineVersion) {
+        guard Machine.hasMigrations, replayEnd == nil else { return version = active }
+        while version < active, let machine = beginChange() {
+            version = MachineVersion(version.rawValue + 1)
+            do { _ = try machine.migrate(to: version) } catch {
+                fail(inHook: "migrate to version \(version)", error)
+            }
+        }
+    }
+
+    /// Records the error of a timer or a migration. Neither can be skipped, because later commands rely on them.
+    private func fail(inHook action: String, _ error: any Error) {
+        checkForDamage(error)
+        let message: String =
+            "the state machine cannot \(action): \(error). Nothing was committed, and the next start tries again. "
+            + "If other members go on, check this member's disk. Otherwise correct the program"
+        fail(RaftError(.inputOutput, message), .member)
+    }
 
     // MARK: Snapshots
 
