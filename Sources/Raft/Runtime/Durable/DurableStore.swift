@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Opens a ``DurableStateMachine`` and runs its transactions.
+/// Runs the transactions of a ``DurableStateMachine``, and records its first failure.
 ///
-/// During a replay, it does not pass on the commands that the state machine has already committed.
+/// During a replay, it does not pass on the commands, timers and migrations that the state machine has already committed.
 final class DurableStore<Machine: DurableStateMachine>: DurableControl {
     private(set) var failure: RaftError?
     private(set) var fault: DurableFault?
@@ -17,98 +17,49 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
     private var journal: ReplyJournal?
     /// The last entry that has been applied or replayed. Its term is zero until there is one after the snapshot.
     private var last: LogEnd
+    /// The machine version of the state as of ``last``. It is 0 in new files, until the first version is adopted.
+    private var version: MachineVersion = .first
+    /// The state machine's next timer, once it has been read after the latest change.
+    private var knownDeadline: ClusterTime??
     private let isTemporary: Bool
     private var isInTransaction: Bool = false
     /// True if the state machine's metadata lacks cached replies that the replay needs for the session table.
     private var lacksReplies: Bool = false
+    /// True once the member has decided to rebuild files that were damaged before they had matched the log.
+    private var isGivenUp: Bool = false
+    private(set) var previousFiles: String?
+    /// The error of the disk, the snapshot or the state machine that has kept the state from being opened.
+    private(set) var openingError: (any Error)?
 
-    /// Opens the state machine's files, or rebuilds them from the snapshot if that loses nothing.
-    /// - Parameters:
-    ///   - location: nil for a temporary directory.
-    ///   - restore: Fills an empty directory from the snapshot.
+    /// Opens the state machine; see ``DurableOpening/open(verify:restore:)``.
+    /// - Parameter location: nil for a temporary directory.
     init(
         at location: DurableLocation?, _ environment: Machine.Environment,
-        snapshot: ExecutionCount = ExecutionCount(), restore: (String) throws -> Void = { _ in }
+        snapshot: ExecutionCount = ExecutionCount(), verify: () throws -> Void = {},
+        restore: (String) throws -> Void = { _ in }
     ) {
         isTemporary = location == nil
         (executed, last) = (snapshot, LogEnd(term: .zero, index: location?.snapshot ?? .zero))
         do {
-            let directory: MachineDirectory = try MachineDirectory(in: location?.dataDirectory)
+            let directory: MachineDirectory = try MachineDirectory(at: location)
             self.directory = directory
-            if let location, try !directory.isReplaceable,
-                try keepFiles(in: directory, at: location, environment)
-            {
-                return
-            }
-            try directory.empty()
-            try restore(directory.path)
-            if let location {
-                // Restored files have no header, or that of another member. So the new header is synced before the
-                // marker is written, or a power cut could leave complete files that the member does not recognize.
-                try beginJournal(in: directory, at: location, environment)
-                try directory.markComplete()
-            }
-            machine = try Machine(directory: directory.path, environment)
+            let opened: DurableOpening<Machine>.Opened = try DurableOpening<Machine>(
+                directory: directory, location: location, environment: environment,
+                snapshot: snapshot
+            ).open(verify: verify, restore: restore)
+            (machine, journal, version) = (opened.machine, opened.journal, opened.version)
+            (replayEnd, lacksReplies) = (opened.replayEnd, opened.lacksReplies)
+            previousFiles = directory.previousFiles
+        } catch let failure as OpeningFailure {
+            fail(failure.error, failure.fault)
         } catch {
+            openingError = error
             fail("open its state", error)
         }
     }
 
     // The state machine closes its files before their directory is removed.
     deinit { machine = nil }
-
-    /// Opens the existing files, or fails if they are not this cluster's.
-    /// - Returns: False if the snapshot contains all that the files do, and has to replace them.
-    @inline(never)
-    private func keepFiles(
-        in directory: MachineDirectory, at location: DurableLocation,
-        _ environment: Machine.Environment
-    ) throws -> Bool {
-        guard directory.isComplete else {
-            refuseFiles(
-                "may be incomplete, because \(DurableLocation.marker) is missing. If they are this member's "
-                    + "whole state, create that empty file in \(location.dataDirectory)")
-            return true
-        }
-        let found: Machine = try Machine(directory: directory.path, environment)
-        guard let header = DurableHeader(try found.metadata(for: 0)) else {
-            refuseFiles("have no intact record of their position in the log")
-            return true
-        }
-        guard header.cluster == location.cluster else {
-            refuseFiles(
-                "belong to cluster \(header.cluster), but the log to cluster \(location.cluster)")
-            return true
-        }
-        if header.executed != executed {
-            guard header.index > location.snapshot else { return false }
-            (replayEnd, lacksReplies) = (header.index, header.repliesAfter > executed.count)
-        }
-        (machine, journal) = (found, ReplyJournal(header))
-        return true
-    }
-
-    /// Commits the first header, and closes the state machine again.
-    @inline(never)
-    private func beginJournal(
-        in directory: MachineDirectory, at location: DurableLocation,
-        _ environment: Machine.Environment
-    ) throws {
-        let machine: Machine = try Machine(directory: directory.path, environment)
-        var header: DurableHeader = DurableHeader(
-            executed: executed, cluster: location.cluster, index: last.index,
-            repliesAfter: executed.count)
-        // Files that were restored from a snapshot may contain the metadata of the member that took the snapshot. Mark
-        // the replies which that member cached there for deletion.
-        if let other = DurableHeader(try machine.metadata(for: 0)) {
-            (header.oldestKey, header.firstKey, header.nextKey) = (
-                other.oldestKey, other.nextKey, other.nextKey
-            )
-        }
-        journal = ReplyJournal(header)
-        try machine.beginTransaction()
-        try machine.commit(metadata: [(0, header.encoded)])
-    }
 
     /// Calls the state machine and records any error that it throws. Returns nil if it fails now or has failed before.
     func attempt<Value>(to action: @autoclosure () -> String, _ body: (Machine) throws -> Value)
@@ -126,10 +77,8 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
 
     func checkForDamage(_ error: any Error) {
         guard let report = RaftError.damageReport(in: error) else { return }
-        // Files that have not been compared with the log yet may hold more than it does, so they cannot be given up.
-        guard machine != nil, replayEnd == nil else {
-            return refuseFiles("are damaged (\(report))")
-        }
+        // These files have just been restored, so another restore would not help.
+        guard machine != nil else { return refuseFiles("are damaged (\(report))") }
         fail(report, .damage)
     }
 
@@ -180,12 +129,18 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
     /// - Returns: nil if the state machine has failed.
     func apply(_ command: Machine.Command, _ context: ApplyContext) -> Machine.Output? {
         executed.add(context)
+        guard let machine = beginChange() else { return nil }
+        do { return try machine.apply(command, context) } catch { fail(in: context, error) }
+        return nil
+    }
+
+    /// Begins a transaction if there is none, and returns the state machine unless it has failed.
+    private func beginChange() -> Machine? {
+        knownDeadline = .none
         if !exchange(&isInTransaction, with: true) {
             attempt(to: "begin a transaction") { try $0.beginTransaction() }
         }
-        guard failure == nil, let machine else { return nil }
-        do { return try machine.apply(command, context) } catch { fail(in: context, error) }
-        return nil
+        return failure == nil ? machine : nil
     }
 
     /// Stores the reply of the command that was just applied in the open transaction, so that
@@ -217,7 +172,9 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
         last = entry
         guard entry.index == replayEnd else { return }
         replayEnd = nil
-        if executed == journal?.header.executed {
+        if let header = journal?.header, header.executed == executed,
+            !Machine.hasMigrations || header.version ?? version == version
+        {
             // The replay has shown that the snapshot and the log contain every command that the files reflect.
             if lacksReplies { replaceFiles("lack cached replies") }
         } else if followsSkip {
@@ -230,13 +187,57 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
     func commit() {
         guard exchange(&isInTransaction, with: false) else { return }
         attempt(to: "commit") {
-            try $0.commit(metadata: journal?.commit(executed, through: last) ?? [])
+            try $0.commit(metadata: journal?.commit(executed, in: version, through: last) ?? [])
         }
     }
 
     /// Commits the open transaction if the files are in a temporary directory. Such a state machine
     /// runs outside a member, so nothing else calls ``commit()``.
     func commitIfTemporary() { if isTemporary { commit() } }
+
+    // MARK: Timers and migrations
+
+    var deadline: ClusterTime? {
+        if case .none = knownDeadline {
+            knownDeadline = attempt(to: "read its next deadline") { try $0.nextDeadline }
+        }
+        return knownDeadline ?? nil
+    }
+
+    /// Fires the timers that are due, unless the files already reflect this entry.
+    func advance(to now: ClusterTime) {
+        guard replayEnd == nil else {
+            // The files cannot tell which earlier entries fired a timer. But the log must have the last such entry.
+            if let stored = journal?.header.executed.timers, stored.last == now {
+                executed.timers = stored
+            }
+            return
+        }
+        guard let deadline, deadline <= now, let machine = beginChange() else { return }
+        executed.timers = ExecutionCount.Timers(count: executed.timers.count &+ 1, last: now)
+        do { try machine.advance(to: now) } catch { fail(inHook: "fire its timers", error) }
+    }
+
+    func resume(in version: MachineVersion) { self.version = version }
+
+    func adopt(_ active: MachineVersion) {
+        guard Machine.hasMigrations, replayEnd == nil else { return version = active }
+        while version < active, let machine = beginChange() {
+            version = MachineVersion(version.rawValue + 1)
+            do { _ = try machine.migrate(to: version) } catch {
+                fail(inHook: "migrate to version \(version)", error)
+            }
+        }
+    }
+
+    /// Records the error of a timer or a migration. Neither can be skipped, because later commands rely on them.
+    private func fail(inHook action: String, _ error: any Error) {
+        checkForDamage(error)
+        let message: String =
+            "the state machine cannot \(action): \(error). Nothing was committed, and the next start tries again. "
+            + "If other members go on, check this member's disk. Otherwise correct the program"
+        fail(RaftError(.inputOutput, message), .member)
+    }
 
     // MARK: Snapshots
 
@@ -258,10 +259,21 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
 
     func noteSnapshot(at index: LogIndex) { journal?.noteSnapshot(at: index) }
 
+    // MARK: Rebuilds
+
+    var standing: FileStanding {
+        if isGivenUp { return .damaged }
+        return machine != nil && replayEnd == nil && failure?.code != .directoryUnusable
+            ? .matchedLog : .unchecked
+    }
+
     func invalidate() {
         // Files that the replay has not confirmed, or has refused, may hold more than the other members do. The next
-        // open compares them with the log again.
-        guard replayEnd == nil, failure?.code != .directoryUnusable else { return }
-        try? directory?.markReplaceable()
+        // open compares them with the log again. If they are damaged, it sets them aside.
+        if standing == .matchedLog {
+            try? directory?.markReplaceable()
+        } else if case .damage = fault {
+            isGivenUp = true
+        }
     }
 }

@@ -142,7 +142,7 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
                 term: .zero, leader: nil, commitIndex: .zero, appliedIndex: .zero,
                 stateHash: nil, lastIndex: .zero, snapshotIndex: .zero, isTakingSnapshot: false,
                 logBytes: 0, voters: [], learners: [], diskSilence: nil, clusterTime: .zero,
-                wallClockOffset: nil, clockAlarm: nil, machineVersion: nil,
+                wallClockOffsetMilliseconds: nil, clockAlarm: nil, machineVersion: nil,
                 machineVersions: Machine.machineVersions))
         let logOptions: WriteAheadLog.Options = WriteAheadLog.Options(configuration)
         disk = DiskWorkers(fileSystem, values: values, logOptions: logOptions, pools: diskPools)
@@ -152,7 +152,7 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
             location: fileSystem.location, random: SplitMix64(seed: SystemRandom.uint64()),
             secret: SystemRandom.uint64())
         member.inspector = CommandInspector(Machine.self)
-        member.rebuildLimit.isDurable = Machine._durable != nil
+        member.isDurable = Machine._durable != nil
         member.advertisedAddress = addressed?.advertisedAddress
     }
 
@@ -223,12 +223,18 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
                 views: ViewPool(on: loop, member.configuration.options))
         case .stepped: break
         }
-        disk.startLog(
-            member.configuration,
-            restore: blocking?.thread.restoration(disk.valueDirectory)
-                ?? Applier<Machine>.restoration(slot.environment, values: disk.valueDirectory),
-            copyGuard: copyGuard
-        ) { self.report($0) }
+        var restore: Restoration =
+            blocking?.thread.restoration(disk.valueDirectory)
+            ?? Applier<Machine>.restoration(slot.environment, values: disk.valueDirectory)
+        restore.commandAudit = CommandAudit(Machine.self)
+        disk.startLog(member.configuration, restore: restore, copyGuard: copyGuard) {
+            self.report($0)
+        }
+        if Machine._durable == nil, let files = disk.fileSystem as? POSIXFileSystem,
+            files.hasDurableMachine
+        {
+            member.fail(.durableFiles(in: files.location))
+        }
         carryOut(at: moment)
     }
 

@@ -8,18 +8,9 @@ extension RaftNode where Machine: ~Copyable {
         lane.healthObserver.withLock { $0 = observer }
     }
 
-    /// How much more log the group can write while its disks are full. Access this property only on the event loop.
-    ///
-    /// While ``refusesGrowth`` is true, every command still takes space in the log. Propose only what this value allows, so
-    /// that the commands that free space always fit.
-    public var logSpace: LogSpace {
-        precondition(eventLoop.isCurrent, "logSpace was read outside the node's event loop")
-        return lane.member.replica?.logSpace(at: lane.moment) ?? .sufficient
-    }
-
     /// Moves cluster time forward to the time on which the wall clocks of a majority agree.
     ///
-    /// It has no effect unless this member leads and ``NodeStatus/agreedClockOffset`` is positive.
+    /// It has no effect unless this member leads and ``NodeStatus/agreedClockOffsetMilliseconds`` is positive.
     /// - Warning: Timers, client sessions and idempotency tokens that end within the skipped time end at once.
     public func correctClock() {
         eventLoop.perform { [lane] in
@@ -54,7 +45,7 @@ extension RaftNode where Machine: ~Copyable {
 
     /// Declares that your service subtracts an offset from cluster time, because cluster time is ahead and cannot go back.
     ///
-    /// ``NodeStatus/wallClockOffset`` and the clock alarm then refer to the corrected time. Call
+    /// ``NodeStatus/wallClockOffsetMilliseconds`` and the clock alarm then refer to the corrected time. Call
     /// this method again after the node has loaded a state. Outside the event loop, it takes effect in the next iteration.
     /// - Parameter milliseconds: The offset. It is negative if your service adds to cluster time.
     public func setClockLead(milliseconds: Int64) {
@@ -81,13 +72,6 @@ extension RaftNode where Machine: ~Copyable {
         lane.wake()
     }
 
-    /// Whether there are client sessions or idempotency tokens, which a jump of cluster time would
-    /// end early. Read it only on the event loop.
-    public var hasRetryRecords: Bool {
-        precondition(eventLoop.isCurrent, "hasRetryRecords was read outside the node's event loop")
-        return lane.hasRetryRecords
-    }
-
     /// Overrides ``ReplicaOptions/correctsClock``, so that this member no longer corrects cluster
     /// time automatically.
     ///
@@ -104,6 +88,7 @@ extension RaftNode where Machine: ~Copyable {
     /// Outside the event loop, it is the same as ``status(_:)``.
     /// - Parameter body: Called once on the event loop, possibly before this method returns. The
     ///   status may have no state hash.
+    @_documentation(visibility: internal)
     public func promptStatus(_ body: @escaping @Sendable (NodeStatus) -> Void) {
         guard eventLoop.isCurrent, lane.isHalfway, lane.member.replica?.health.symptom != nil else {
             return status(body)

@@ -68,7 +68,7 @@ struct TokenTable: Sendable {
         guard makeRoom(at: now) else { return .refuse(.rejected(.tooManyTokens)) }
         underWay = Use(
             token: token.bytes, command: command, index: index, begin: now,
-            end: ClusterTime(milliseconds: now.milliseconds + Int64(token.window)))
+            end: ClusterTime(milliseconds: now.milliseconds + Int64(token.windowMilliseconds)))
         return .execute
     }
 
@@ -108,6 +108,16 @@ struct TokenTable: Sendable {
         for var use in old {
             use.begin = ClusterTime(milliseconds: use.begin.milliseconds + milliseconds)
             use.end = ClusterTime(milliseconds: use.end.milliseconds + milliseconds)
+            add(use)
+        }
+    }
+
+    /// Replaces every cached reply with the result of `convert`, which also gets the index of its command.
+    mutating func convertReplies(_ convert: ([UInt8]?, LogIndex) -> [UInt8]?) {
+        let old: [Use] = uses
+        self = TokenTable(limits)
+        for var use in old {
+            use.reply = convert(use.reply, use.index)
             add(use)
         }
     }
