@@ -187,6 +187,11 @@ final class CallDriver: GroupPart {
     }
 
     private func answer(_ call: Int, _ member: SimulatedMember) {
+        if let thread = member.thread { thread.add(read: call) } else { serve(call, member) }
+    }
+
+    /// Runs a read whose consistency is confirmed, and ends its call.
+    func serve(_ call: Int, _ member: SimulatedMember) {
         let index = machines.applied(member.position).index
         group.checks.checkTime(of: calls.calls[call], member)
         trace.add(.answered, member.id, at: now, UInt64(call), index.rawValue)

@@ -178,7 +178,8 @@ extension LogChecker {
     }
 
     /// Checks that a member applies committed entries in order, and reaches the state of the reference machine.
-    mutating func applied(_ entry: LogEntry, stateHash: UInt64, by member: Int) {
+    /// - Parameter stateHash: nil if the state after this entry cannot be observed.
+    mutating func applied(_ entry: LogEntry, stateHash: UInt64?, by member: Int) {
         let (applied, commit) = (ghosts[member].applied, ghosts[member].commit)
         guard entry.index == applied.next, entry.index <= commit else {
             fail(
@@ -195,7 +196,7 @@ extension LogChecker {
                 found: "checksum \(entry.checksum) of entry \(entry.index) on \(members[member])",
                 expected: "\(committed[position].checksum)")
         }
-        if let known = committed[position].stateHash, known != stateHash {
+        if let stateHash, let known = committed[position].stateHash, known != stateHash {
             docket.noteDifference(
                 "the same entries give the state of a machine that never fails",
                 found: "state \(hexadecimal(stateHash)) after \(entry.index) on \(members[member])",

@@ -48,6 +48,7 @@ final class DiskThreads: GroupPart {
                 trace.add(.logDone, member.id, at: now, jobs.through)
             case .recovered(let recovered): group.checks.audit(recovered, member)
             case .loaded(let founding, _):
+                group.databases?.checker.loaded(by: member)
                 trace.add(
                     .loaded, member.id, at: now, founding.map { $0.isEstablished ? 2 : 1 } ?? 0)
             case .needsRoom:

@@ -7,6 +7,13 @@ final class EntryApplier: GroupPart {
     /// Applies a member's next committed entries, either in this iteration or in a later event.
     /// - Returns: True if entries were applied in this iteration.
     func applyNext(_ member: SimulatedMember, _ moment: Moment) -> Bool {
+        if let thread = member.thread {
+            thread.proceed(at: moment)
+            if member.hasActions || member.process.hasOutput() {
+                _ = group.actions.carryOut(member, moment)
+            }
+            return false
+        }
         guard !group.values.waitsForValues(member) else {
             member.replica?.awaitValues(at: moment)
             return false
@@ -26,6 +33,7 @@ final class EntryApplier: GroupPart {
 
     /// Writes the next slice of a member's snapshot, if one is due or in progress.
     func capture(_ member: SimulatedMember, _ moment: Moment) {
+        guard member.thread == nil else { return }
         if let failure = machines.stateFailure(member.position) {
             group.values.failState(of: member, failure)
             _ = group.actions.carryOut(member, moment)

@@ -104,6 +104,7 @@ final class EventLoops: GroupPart {
             group.servers.finishSnapshotRead(done, member)
         case .values(let done): machines.finish(done, on: member.position, at: moment)
         case .applied:
+            if let thread = member.thread { return thread.finishJob(at: moment) }
             group.applier.applySlice(member, moment)
             guard !member.applying.isEmpty else { break }
             member.values.holdsEntries = group.values.waitsForValues(member)

@@ -60,6 +60,7 @@ final class MemberActions: GroupPart {
                 retention: member.process.configuration.logRetentionBudget)
         case .begin(let origin, let state): begin(member, origin, state)
         case .discardState:
+            member.thread?.discard()
             member.applying.removeAll()
             machines.renew(member.position, running: member.process.abilities.machine)
             member.values.replaceState(hasValueFiles: false)
@@ -72,7 +73,9 @@ final class MemberActions: GroupPart {
             }
         case .tell(let event): hear(event, from: member)
         case .carryOut(let output): _ = carryOut(output, member, moment)
-        case .close: group.disks.close(member)
+        case .close:
+            member.thread?.close()
+            group.disks.close(member)
         case .end(let error): group.supervisor.ended(member, because: error)
         }
     }
@@ -108,6 +111,10 @@ final class MemberActions: GroupPart {
         member.rules.began(member, at: origin, member.moment(now).monotonic)
         group.checks.memberships.check(origin.step, at: origin.last.index, on: member.id)
         group.corruption?.restored(from: origin.last.index, on: member.id)
+        if let thread = member.thread {
+            thread.begin(at: origin, isRestored: state != nil)
+            return group.probes.probe(newLife: member)
+        }
         do throws(RaftError) {
             try machines.begin(
                 member.position, at: origin, state, values: member.values.directory,
@@ -150,6 +157,7 @@ final class MemberActions: GroupPart {
                 on: member)
         case .diskTrouble(let text):
             member.hadDiskTrouble = true
+            group.databases?.operator.hear(text, from: member)
             guard text.contains(".values is damaged at byte ") else { break }
             group.values.requireDamage(of: member, toExplain: text)
         case .snapshotTaken(let index, let byteCount):
@@ -180,6 +188,7 @@ final class MemberActions: GroupPart {
         }
         let knowsTime = group.checks.judge(output, member, moment)?.knowsClusterTime ?? false
         group.crashes?.perform(output.containment, of: member)
+        member.thread?.site.recorder.perform(output.containment)
         if let peers = output.peers { member.tunnel?.connect(to: peers) }
         for frame in output.frames {
             if let message = group.checks.logs.spoke(

@@ -28,6 +28,8 @@ final class SimulatedGroup {
     var maintenance: Maintenance?
     /// Makes some committed commands crash members; nil unless the profile has crashing commands.
     var crashes: CrashInjector?
+    /// The members' databases and their faults; nil outside a ``DatabaseRun``.
+    var databases: DatabaseGroup?
 
     private(set) lazy var faults: FaultInjector = FaultInjector(self)
     private(set) lazy var troubles: MachineFaults = MachineFaults(self)

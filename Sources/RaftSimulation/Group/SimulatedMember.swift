@@ -157,6 +157,8 @@ final class SimulatedMember {
     var readerDoneTime: MonotonicTime?
 
     var values: ValueThreads
+    /// The thread of a durable state machine whose files are on the member's disk; nil for other state machines.
+    var thread: SimulatedMachineThread?
 
     /// Whether a snapshot of the member's state machine is being written.
     var isCapturing = false
@@ -264,6 +266,7 @@ final class SimulatedMember {
         readAhead = nil
         readerDoneTime = nil
         values.endProcess()
+        thread = nil
         isCapturing = false
         applying.removeAll()
         turnTime = nil

@@ -62,6 +62,7 @@ final class Supervisor: GroupPart {
         group.crashes?.start(member)
         machines.reset(
             member.position, running: group.versions(of: member), at: member.moment(now).monotonic)
+        group.databases?.start(member)
         member.nodeCalls = machines.attachNode(of: member.position)
         member.nodeCalls?.member = member
         member.nodeCalls?.wake = { [unowned member, unowned loops = group.loops] in
@@ -75,8 +76,9 @@ final class Supervisor: GroupPart {
         }
         member.logWriter = LogWriter(
             fileSystem: member.disk, member: member.id, group: profile.options.group,
-            restore: machines.restoration(
-                running: group.versions(of: member), values: member.values.directory),
+            restore: member.thread?.restoration
+                ?? machines.restoration(
+                    running: group.versions(of: member), values: member.values.directory),
             copyGuard: group.isHosted ? nil : group.copies.copyGuard(for: member))
         member.state = .running
         member.appliesInTurns = member.random.next(below: 2) == 0
@@ -189,7 +191,9 @@ final class Supervisor: GroupPart {
             if let downFor { planRestart(member, after: downFor) }
             return
         }
-        let verdict = group.losses.verdict(on: error, of: member)
+        let verdict: LossLedger.Verdict =
+            group.databases?.operator.verdict(on: error, of: member)
+            ?? group.losses.verdict(on: error, of: member)
         trace.add(.down, member.id, at: now, 2)
         recorder?.goesDown(member, "exits: \(error.message)", at: now)
         member.disk.kill()
@@ -230,6 +234,7 @@ final class Supervisor: GroupPart {
         }
         if !group.isHosted { member.host.process?.end(.kill) }
         group.crashes?.end(member)
+        member.thread?.end()
         member.forget(process(of: member))
         member.endLife(at: now)
         member.state = state

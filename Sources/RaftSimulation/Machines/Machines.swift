@@ -35,7 +35,7 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
     let reference: Station
     /// Two extra state machines that test snapshot restores and deadlines. nil for state machines behind servers,
     /// because those are large, and their members restart often enough.
-    let twins: Twins<Machine>?
+    var twins: Twins<Machine>?
     let log: CommittedLog<Machine>
     /// The committed entries that carry parts of a source cluster's state to a standby, since the last installation.
     var copyParts: [LogEntry] = []
@@ -338,6 +338,8 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
     func stateHash(_ member: Int) -> UInt64 {
         // Skip the hash in the middle of an entry: there is none, and encoding the state would load every cold value.
         if hasValueFiles(member), stations[member].applier.isHalfway { return 0 }
+        // There is none during a durable state machine's replay either, and it may not take a snapshot then.
+        if isDurable, stations[member].applier.machine.durableReplayEnd != nil { return 0 }
         return stateHash(of: stations[member], at: LogIndex(0))
     }
 

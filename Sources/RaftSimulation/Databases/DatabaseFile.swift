@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// The trace that one command leaves in a ``SimulatedDatabase``.
+struct DatabaseRow: Equatable {
+    let position: CommandPosition
+    let value: UInt64
+}
+
+/// One transaction of a ``SimulatedDatabase``, or one part of its snapshot.
+struct DatabaseRecord {
+    var rows: [DatabaseRow]
+    var metadata: [(key: Int64, value: [UInt8]?)]
+
+    var encoded: [UInt8] {
+        var writer: ByteWriter = ByteWriter()
+        writer.write(UInt32(rows.count))
+        for row in rows {
+            writer.write(row.position.index.rawValue)
+            writer.write(row.position.offset)
+            writer.write(row.value)
+        }
+        for (key, value) in metadata {
+            writer.write(key)
+            (value != nil).write(to: &writer)
+            writer.write(counted: value ?? [])
+        }
+        return writer.bytes
+    }
+}
+
+extension DatabaseRecord {
+    init(_ bytes: [UInt8]) throws(DecodingFailure) {
+        self.init(rows: [], metadata: [])
+        var reader: ByteReader = ByteReader(bytes)
+        for _ in 0..<(try reader.read(UInt32.self)) {
+            let position: CommandPosition = CommandPosition(
+                index: LogIndex(try reader.read(UInt64.self)), offset: try reader.read())
+            rows.append(DatabaseRow(position: position, value: try reader.read()))
+        }
+        while reader.remaining > 0 {
+            let (key, hasValue): (Int64, Bool) = (try reader.read(), try Bool(from: &reader))
+            let value: [UInt8] = try reader.readCounted()
+            metadata.append((key, hasValue ? value : nil))
+        }
+    }
+}
+
+/// The file of a ``SimulatedDatabase``: a sequence of records, each with its length and CRC32C, and padded to a sector.
+///
+/// A commit appends a record and does not sync. The first record that is not intact ends the file. So a commit is
+/// atomic, and a power cut can undo the latest ones.
+enum DatabaseFile {
+    struct Contents {
+        var records: [DatabaseRecord] = []
+        /// The offset after the last intact record.
+        var length: Int = 0
+    }
+
+    static let directory: String = "machine"
+    static let name: String = "rows"
+    static let path: String = "\(directory)/\(name)"
+
+    static func contents(of bytes: [UInt8]) -> Contents {
+        var contents: Contents = Contents()
+        while contents.length < bytes.count {
+            var reader: ByteReader = ByteReader(bytes, in: contents.length..<bytes.count)
+            guard let count = try? reader.read(UInt32.self), count > 0,
+                let checksum = try? reader.read(UInt32.self),
+                let payload = try? reader.read(count: Int(count)),
+                CRC32C.checksum(payload, in: payload.indices) == checksum,
+                let record = try? DatabaseRecord(payload)
+            else { break }
+            contents.records.append(record)
+            contents.length += paddedLength(of: payload)
+        }
+        return contents
+    }
+
+    /// Reads the file or creates it, and removes what follows the last intact record.
+    static func open(on disk: SimulatedDisk) throws -> Contents {
+        let exists: Bool = disk.visibleImage(path) != nil
+        let file: FileHandle = try disk.open(path, exists ? .update : .create)
+        defer { disk.close(file) }
+        var bytes: [UInt8] = []
+        _ = try disk.read(file, at: 0, count: disk.size(of: file), into: &bytes)
+        let contents: Contents = contents(of: bytes)
+        if contents.length < bytes.count {
+            try disk.truncate(file, to: contents.length)
+            try disk.sync(file)
+        }
+        return contents
+    }
+
+    /// Writes a record, and returns the offset of the next one.
+    static func write(_ payload: [UInt8], at offset: Int, on disk: SimulatedDisk) throws -> Int {
+        var writer: ByteWriter = ByteWriter()
+        writer.write(UInt32(payload.count))
+        writer.write(CRC32C.checksum(payload, in: payload.indices))
+        writer.bytes += payload
+        writer.bytes += [UInt8](repeating: 0, count: paddedLength(of: payload) - writer.bytes.count)
+        let file: FileHandle = try disk.open(path, .update)
+        defer { disk.close(file) }
+        try disk.write(file, at: offset, writer.bytes)
+        return offset + writer.bytes.count
+    }
+
+    static func sync(on disk: SimulatedDisk) throws {
+        let file: FileHandle = try disk.open(path, .update)
+        defer { disk.close(file) }
+        try disk.sync(file)
+    }
+
+    private static func paddedLength(of payload: [UInt8]) -> Int {
+        let sector: Int = SimulatedDisk.sectorLength
+        return (8 + payload.count + sector - 1) / sector * sector
+    }
+}
