@@ -48,9 +48,10 @@ extension Replica {
     ///
     /// The commit index in the log is written lazily, so a durable state machine's files can be ahead of it.
     mutating func noteCommitted(_ entry: LogEnd, at now: Moment) {
-        guard core.role != .leader, core.log.term(at: entry.index) == .term(entry.term) else {
-            return
-        }
+        // The only voter is elected before its files are open. A leader commits the entries of its own term itself.
+        guard core.role != .leader || entry.term < core.term,
+            core.log.term(at: entry.index) == .term(entry.term)
+        else { return }
         core.commit(through: entry.index, into: &effects)
         for effect in effects.drain() { perform(effect, with: .none, at: now) }
     }

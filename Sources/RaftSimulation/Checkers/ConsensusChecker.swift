@@ -234,7 +234,7 @@ final class ConsensusChecker: GroupPart {
             if entry.kind == .configuration { group.changes.admit(by: entry) }
             group.upgrades.versionChecker.committed(entry)
             group.crashes?.committed(entry)
-            group.databases?.commands.committed(entry)
+            group.databases?.committed(entry)
             do throws(RaftError) {
                 let reference = try machines.commit(entry)
                 let (joined, roles): (LogEntry, [CommandJoiner.Role]) = joiner.join(entry)

@@ -5,41 +5,48 @@ internal import Raft
 /// Checks the rows in the members' databases, and every deletion of their files.
 final class DatabaseChecker: GroupPart {
     private unowned let databases: DatabaseGroup
+    /// The number of the reference machine's rows after each committed entry but the last, by log index.
+    private var rowCounts: [Int] = []
 
     init(_ databases: DatabaseGroup) {
         self.databases = databases
         super.init(databases.group)
     }
 
-    /// Checks that a database has the rows of the reference machine, which never restarts, up to an entry.
+    /// The rows of the reference machine, which applies every committed entry once and never restarts.
+    private var expected: [DatabaseRow] {
+        (try? databases.stations.reference.applier.machine.machine.rows) ?? []
+    }
+
+    func willCommitEntry() { rowCounts.append(expected.count) }
+
+    /// Checks that a database has the rows of the reference machine up to an entry.
     func check(_ rows: [DatabaseRow], through index: LogIndex, on member: SimulatedMember) {
-        let all: [DatabaseRow] =
-            (try? databases.stations.reference.applier.machine.machine.rows) ?? []
-        let count: Int = all.lastIndex { $0.position.index <= index }.map { $0 + 1 } ?? 0
-        guard !rows.elementsEqual(all[..<count]) else { return }
-        let first: Int = zip(rows, all).prefix { $0 == $1 }.count
+        let count: Int? = rowCounts.dropFirst(Int(index.rawValue)).first
+        let wanted: [DatabaseRow] = Array(expected.prefix(count ?? .max))
+        guard rows != wanted else { return }
+        let first: Int = zip(rows, wanted).prefix { $0 == $1 }.count
         fail(
-            "every command is applied exactly once to each database",
+            "every command, timer and migration takes effect exactly once in each database",
             found:
                 "after entry \(index), \(member.id) has \(rows.count) rows, and from row \(first) on "
-                + "\(rows.dropFirst(first).prefix(3).map(\.position))",
-            expected:
-                "\(count) rows, and \(all[..<count].dropFirst(first).prefix(3).map(\.position))")
+                + "\(Array(rows.dropFirst(first).prefix(2)))",
+            expected: "\(wanted.count) rows, and \(Array(wanted.dropFirst(first).prefix(2)))")
     }
 
     /// Checks that the commands in a file that the library deletes exist elsewhere.
     func willDelete(_ file: [UInt8], from origin: DatabaseTampering.Origin, at site: DatabaseSite) {
-        guard let last = DatabaseFile.contents(of: file).records.flatMap(\.rows).last else {
-            return
-        }
+        let rows: [DatabaseRow] = DatabaseFile.contents(of: file).records.flatMap(\.rows)
+        guard let last = rows.last(where: { $0.kind == .command }) else { return }
         databases.reach(.filesReplaced)
-        guard origin == .otherCluster || !hasSource(of: last.position.index, for: site) else {
+        guard origin == .otherCluster || !hasSource(of: LogIndex(last.stamp), for: site) else {
             return
         }
         fail(
             "files that hold the only copy of a command are never deleted",
-            found: "\(site.member.id) deletes files (\(origin)) with command \(last.position)",
-            expected: "the member keeps them and stops")
+            found:
+                "\(site.member.id) deletes files (\(origin)) with a command of entry \(last.stamp)",
+            expected: "the member keeps them")
     }
 
     private func hasSource(of index: LogIndex, for site: DatabaseSite) -> Bool {

@@ -5,7 +5,7 @@ internal import Raft
 /// Injects the faults of a group's databases, beside the schedule of other faults.
 final class DatabaseFaults: GroupPart {
     private enum Kind: CaseIterable {
-        case error, snapshotError, damage, badDisk, block, throwingCommand, interruption
+        case error, snapshotError, damage, badDisk, block, throwingCommand, interruption, upgrade
         case lostFiles, lostMarker, lostLog, staleFiles, peerFiles, foreignFiles
     }
 
@@ -59,7 +59,9 @@ final class DatabaseFaults: GroupPart {
             group.loops.wake(site.member)
         case .damage:
             guard DatabaseTampering.completeFile(at: site) != nil else { break }
-            site.damage = random.pick([.open, .metadata, .apply, .commit, .snapshotPart, .query])
+            site.damage = random.pick([
+                .open, .metadata, .apply, .advance, .commit, .snapshotPart, .query,
+            ])
         case .badDisk: (site.damage, site.laterDamage) = (.apply, 3)
         case .block:
             databases.reach(.blocked)
@@ -69,10 +71,18 @@ final class DatabaseFaults: GroupPart {
             let causes: [ThrowingCommands.Cause] = [.command, .allMembers, .member(site.member.id)]
             databases.commands.planned = random.pick(members.count > 1 ? causes : causes.dropLast())
         case .interruption:
-            let operation: SimulatedDisk.Operation? = random.pick(SimulatedDisk.Operation.allCases)
+            let operation: SimulatedDisk.Operation? = random.pick([
+                .list, .list, .read, .write, .sync, .rename, .remove, .syncDirectory,
+            ])
             site.interruption =
-                random.below(3) == 0 ? operation.map { .diskError($0) } : .crash(drawCrash())
-            restart(site, after: random.below(4) == 0 ? nil : .loseFiles)
+                random.below(2) == 0 ? operation.map { .diskError($0) } : .crash(drawCrash())
+            restart(site, after: random.below(3) == 0 ? nil : .loseFiles)
+        case .upgrade:
+            if random.below(3) == 0 { site.errors.append(.migrate) }
+            for host in world.primary.members {
+                _ = world.primary.upgrades.upgrade(
+                    host, by: 1, downFor: .milliseconds(1 + random.next(below: 100)))
+            }
         case .lostFiles: restart(site, after: .loseFiles)
         case .lostMarker: restart(site, after: .loseMarker)
         case .lostLog: restart(site, after: .loseLog)
@@ -102,6 +112,17 @@ final class DatabaseFaults: GroupPart {
     }
 
     // MARK: Interruptions
+
+    /// Sometimes asks a member whose interruption is waiting to stop instead, while it is still starting.
+    func started(_ site: DatabaseSite) {
+        guard site.interruption != nil, random.below(3) == 0 else { return }
+        site.interruption = nil
+        scheduler.after(.milliseconds(1 + random.next(below: 6))) { [unowned self] in
+            if !world.isSettling, site.member.isUp {
+                group.supervisor.takeDown(site.member, .stop, for: .milliseconds(10))
+            }
+        }
+    }
 
     /// Aims a site's waiting interruption at one of the next disk operations, and returns it for ``disarm(_:_:)``.
     func arm(_ site: DatabaseSite) -> Interruption? {

@@ -2,10 +2,22 @@
 
 internal import Raft
 
-/// The trace that one command leaves in a ``SimulatedDatabase``.
+/// The trace that one change leaves in a ``SimulatedDatabase``.
 struct DatabaseRow: Equatable {
-    let position: CommandPosition
+    enum Kind: UInt8 {
+        /// The value is the command, and the stamp is its log index.
+        case command
+        /// The value is the timer's deadline.
+        case timerSet
+        /// The value is the timer's deadline, and the stamp is the time at which it has fired.
+        case timerFired
+        /// The value is the new machine version.
+        case migration
+    }
+
+    let kind: Kind
     let value: UInt64
+    var stamp: UInt64 = 0
 }
 
 /// One transaction of a ``SimulatedDatabase``, or one part of its snapshot.
@@ -17,9 +29,9 @@ struct DatabaseRecord {
         var writer: ByteWriter = ByteWriter()
         writer.write(UInt32(rows.count))
         for row in rows {
-            writer.write(row.position.index.rawValue)
-            writer.write(row.position.offset)
+            writer.write(row.kind.rawValue)
             writer.write(row.value)
+            writer.write(row.stamp)
         }
         for (key, value) in metadata {
             writer.write(key)
@@ -35,9 +47,10 @@ extension DatabaseRecord {
         self.init(rows: [], metadata: [])
         var reader: ByteReader = ByteReader(bytes)
         for _ in 0..<(try reader.read(UInt32.self)) {
-            let position: CommandPosition = CommandPosition(
-                index: LogIndex(try reader.read(UInt64.self)), offset: try reader.read())
-            rows.append(DatabaseRow(position: position, value: try reader.read()))
+            guard let kind = DatabaseRow.Kind(rawValue: try reader.read()) else {
+                throw DecodingFailure("a kind of row", at: reader.position - 1)
+            }
+            rows.append(DatabaseRow(kind: kind, value: try reader.read(), stamp: try reader.read()))
         }
         while reader.remaining > 0 {
             let (key, hasValue): (Int64, Bool) = (try reader.read(), try Bool(from: &reader))

@@ -8,7 +8,7 @@ package enum DatabasePoint: String, CaseIterable, Sendable {
     case applyThrewForMember, commitThrew, snapshotThrew, commandSkipped, commandThrewOnOneMember
     case allMembersThrew, blocked, crashedWhileOpening, stoppedWhileOpening
     case filesLost, staleFiles, peerFiles, foreignFilesRefused, lostLogRefused, lostMarkerRefused
-    case loneBackup
+    case timerFired, migrated, loneBackup
 }
 
 /// Gives each member of a group a ``SimulatedDatabase`` on its own disk, and owns their faults and checkers.
@@ -47,5 +47,12 @@ final class DatabaseGroup: GroupPart {
         site.incarnation = DatabaseSite.Incarnation()
         (member.process.isDurable, member.process.crashes) = (true, site.recorder.start())
         member.thread = SimulatedMachineThread(at: site, stations)
+        faults.started(site)
+    }
+
+    /// Takes note of a newly committed entry. Call it before the reference machine applies the entry.
+    func committed(_ entry: LogEntry) {
+        checker.willCommitEntry()
+        commands.committed(entry)
     }
 }

@@ -75,6 +75,7 @@ package struct DatabaseRun {
         profile.member.segmentBytes = 4096 << random.below(2)
         profile.options.snapshotLogBytes = 400 << random.below(6)
         profile.options.stateCheckInterval = .milliseconds(500)
+        (profile.versions.count, profile.versions.isMixed) = (3, false)
         let kinds: [FaultProfile.Kind] = [
             .kill, .powerCut, .stop, .crashAll, .crashWriting, .restartStorm, .pause, .partition,
             .diskStall, .diskError, .readError, .diskFull, .transfer, .rot,
@@ -117,24 +118,23 @@ package struct DatabaseRun {
 
     /// Requires that all groups have converged at the same time. One member's exit can restart a whole host.
     private func demandConvergence() {
-        func isAtRest() -> Bool {
-            cluster.world.hosts.allSatisfy { $0.process?.isStopping != true }
-                && groups.allSatisfy { group in
-                    group.isConverged && group.group.requests.calls.openCount == 0
-                        && Self.intactMembers(of: group).allSatisfy {
-                            $0.thread?.schedule.summary.index
-                                == group.group.checks.logs.lastCommitted
-                        }
-                }
-        }
         for _ in 0..<600 where cluster.failure == nil {
-            if isAtRest() { return }
+            let isStopping: Bool = cluster.hosts.contains { $0.process?.isStopping == true }
+            if !isStopping, groups.allSatisfy(Self.isAtRest) { return }
             cluster.run(for: .milliseconds(50))
         }
         cluster.group.fail(
             "the cluster recovers after the faults have ended",
             found: "after 30 s: " + groups.map(\.states).joined(separator: " | "),
-            expected: "one leader, no pending calls, and equal states in each group")
+            expected: "one leader, no pending calls or timers, and equal states in each group")
+    }
+
+    private static func isAtRest(_ cluster: Cluster) -> Bool {
+        cluster.isConverged && cluster.group.requests.calls.openCount == 0
+            && intactMembers(of: cluster).allSatisfy {
+                $0.thread?.schedule.summary.index == cluster.group.checks.logs.lastCommitted
+                    && cluster.machines.nextDeadline($0.position) == nil
+            }
     }
 
     private static func intactMembers(of group: Cluster) -> [SimulatedMember] {

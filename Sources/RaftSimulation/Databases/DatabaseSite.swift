@@ -9,7 +9,7 @@ final class DatabaseSite: @unchecked Sendable {
     /// The calls of a ``SimulatedDatabase`` in which a fault can make it throw.
     enum Call: CaseIterable {
         case open, metadata, begin, apply, commit, afterCommit, snapshot, snapshotPart, restore
-        case query
+        case advance, migrate, query
     }
 
     /// The choices that the protocol leaves to a durable state machine.
@@ -94,7 +94,7 @@ final class DatabaseSite: @unchecked Sendable {
         case .commit, .afterCommit:
             databases.reach(.commitThrew)
             incarnation.hasFailed = true
-        case .open, .metadata, .begin, .restore: incarnation.hasFailed = true
+        case .open, .metadata, .begin, .restore, .advance, .migrate: incarnation.hasFailed = true
         }
         throw PlainError()
     }

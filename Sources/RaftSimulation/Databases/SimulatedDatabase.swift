@@ -4,8 +4,8 @@ internal import Raft
 
 /// A durable state machine whose file is on a member's simulated disk.
 ///
-/// It adds a row for every command, and returns how many rows have that command's value. So a command that is applied
-/// twice or never leaves a trace. Outside a member's data directory, it keeps its rows only in memory.
+/// It adds a row for every command, timer and migration, so one that takes effect twice or never leaves a trace. A
+/// command returns how often its value has been applied. Outside a member's data directory, the rows are only in memory.
 final class SimulatedDatabase: DurableStateMachine {
     /// The members' data directories, which a database finds by its path.
     final class Sites: @unchecked Sendable {
@@ -17,8 +17,10 @@ final class SimulatedDatabase: DurableStateMachine {
 
     private(set) var rows: [DatabaseRow] = []
     private var committedCount: Int = 0
-    /// The number of rows with each value. Never iterated.
+    /// The number of commands with each value. Never iterated.
     private var counts: [UInt64: Int] = [:]
+    /// The deadlines of the timers that have not fired, in milliseconds and in ascending order.
+    private var timers: [UInt64] = []
     private var metadata: [Int64: [UInt8]] = [:]
     private var hash: UInt64 = 0
     /// The offset of the next transaction in the file.
@@ -47,8 +49,13 @@ final class SimulatedDatabase: DurableStateMachine {
 
     private func insert(_ row: DatabaseRow) {
         rows.append(row)
-        counts[row.value, default: 0] += 1
-        hash = (hash ^ row.value ^ row.position.index.rawValue << 20) &* 0x100_0000_01B3 &+ 1
+        hash = (hash ^ row.value ^ row.stamp << 20) &* 0x100_0000_01B3 &+ 1
+        switch row.kind {
+        case .command: counts[row.value, default: 0] += 1
+        case .timerSet: timers = (timers + [row.value]).sorted()
+        case .timerFired: timers = Array(timers.dropFirst())
+        case .migration: break
+        }
     }
 
     var stateHash: UInt64? { hash }
@@ -57,9 +64,32 @@ final class SimulatedDatabase: DurableStateMachine {
 
     func apply(_ command: UInt64, _ context: ApplyContext) throws -> Int {
         // An error comes after the change, which the library must then keep from being committed.
-        insert(DatabaseRow(position: context.position, value: command))
+        insert(DatabaseRow(kind: .command, value: command, stamp: context.index.rawValue))
+        if command % 8 == 1 {
+            let deadline: UInt64 = UInt64(context.now.milliseconds) + 1 + command % 100 * 4
+            insert(DatabaseRow(kind: .timerSet, value: deadline))
+        }
         try site?.enter(applying: context.position)
         return counts[command] ?? 0
+    }
+
+    var nextDeadline: ClusterTime? { timers.first.map { ClusterTime(milliseconds: Int64($0)) } }
+
+    func advance(to now: ClusterTime) throws {
+        let time: UInt64 = UInt64(now.milliseconds)
+        while let deadline = timers.first, deadline <= time {
+            insert(DatabaseRow(kind: .timerFired, value: deadline, stamp: time))
+        }
+        site?.databases.reach(.timerFired)
+        try site?.enter(.advance)
+    }
+
+    static var machineVersions: ClosedRange<MachineVersion> { .first...MachineVersion(3) }
+
+    func migrate(to version: MachineVersion) throws {
+        insert(DatabaseRow(kind: .migration, value: UInt64(version.rawValue)))
+        if version > .first { site?.databases.reach(.migrated) }
+        try site?.enter(.migrate)
     }
 
     func commit(metadata: [(key: Int64, value: [UInt8]?)]) throws {

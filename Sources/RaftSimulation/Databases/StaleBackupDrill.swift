@@ -42,7 +42,9 @@ struct StaleBackupDrill {
             // A follower applies entries before it has synced them, so a crash can leave its log without them.
             let hasLog: Bool =
                 group.databases?.checker.hasCommitted(applied, onDiskOf: member) == true
-            if hasLog, !seen.rows.isEmpty { fail("\(error), with \(seen.rows.count) rows") }
+            if hasLog, seen.rows.contains(where: { $0.kind == .command }) {
+                fail("\(error), with \(seen.rows.count) rows")
+            }
         }
     }
 
