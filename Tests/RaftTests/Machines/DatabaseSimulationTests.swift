@@ -1,32 +1,45 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Fuzzing
 import RaftSimulation
 import SwiftRaftPlatform
 import Testing
 
 struct DatabaseSimulationTests {
-    @Test(arguments: [false, true])
-    func `durable machines survive the faults of any seed`(isHosted: Bool) {
-        let environment = Process.environment
-        let first = environment["KVD_DATABASE_SEED"].flatMap { UInt64($0) } ?? 1
-        let count = environment["KVD_DATABASE_SEEDS"].flatMap { UInt64($0) } ?? 1
-        let traces = environment["KVD_DATABASE_TRACE"] == "1"
+    /// The first seed and the number of seeds that `Tests/Simulation/database_seeds.py` asks for.
+    private static let range: (first: UInt64, count: UInt64)? = {
+        guard let first = Process.environment["KVD_DATABASE_SEED"].flatMap({ UInt64($0) }),
+            let count = Process.environment["KVD_DATABASE_SEEDS"].flatMap({ UInt64($0) })
+        else { return nil }
+        return (first, count)
+    }()
+
+    /// Together, these seeds find the mutants in `durable_machines.toml`.
+    @Test(arguments: [(UInt64(1), false), (1, true)])
+    func `durable machines survive the faults of chosen seeds`(seed: UInt64, isHosted: Bool) {
+        let report = DatabaseRun.run(seed: seed, isHosted: isHosted)
+        #expect(report.failure == nil, "\(report)")
+        #expect(report.faults > 0 && report.acknowledged > 0)
+    }
+
+    @Test(.enabled(if: range != nil, "database_seeds.py runs it"), arguments: [false, true])
+    func `durable machines survive the faults of a range of seeds`(isHosted: Bool) throws {
+        let (first, count) = try #require(Self.range)
+        let traces = Process.environment["KVD_DATABASE_TRACE"] == "1"
         var points: [String: Int] = [:]
-        var (events, acknowledged, faults) = (0, 0, 0)
+        var (acknowledged, faults) = (0, 0)
         for seed in first..<first + count {
             let report = DatabaseRun.run(
                 seed: seed, isHosted: isHosted, observer: traces ? { print($0) } : nil)
-            if let failure = report.failure { Issue.record("seed \(seed): \(failure)") }
+            #expect(report.failure == nil, "\(report)")
             points.merge(report.points, uniquingKeysWith: +)
-            events += report.events
             acknowledged += report.acknowledged
             faults += report.faults
         }
-        guard count > 1 else { return }
         let counts = DatabasePoint.allCases.map { "\($0)=\(points[$0.rawValue] ?? 0)" }
         print(
-            "hosted=\(isHosted) first=\(first) seeds=\(count) events=\(events) acknowledged=\(acknowledged) "
-                + "faults=\(faults) \(counts.joined(separator: " "))")
+            "hosted=\(isHosted) first=\(first) seeds=\(count) acknowledged=\(acknowledged) faults=\(faults) "
+                + counts.joined(separator: " "))
+        guard count >= 300 else { return }
+        #expect(DatabasePoint.allCases.filter { points[$0.rawValue] == nil } == [])
     }
 }
