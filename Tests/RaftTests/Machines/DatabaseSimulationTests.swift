@@ -14,7 +14,7 @@ struct DatabaseSimulationTests {
     }()
 
     /// Together, these seeds find the mutants in `durable_machines.toml`.
-    @Test(arguments: [(UInt64(1), false), (1, true)])
+    @Test(arguments: [(UInt64(1), false), (2, false), (11, false), (1, true)])
     func `durable machines survive the faults of chosen seeds`(seed: UInt64, isHosted: Bool) {
         let report = DatabaseRun.run(seed: seed, isHosted: isHosted)
         #expect(report.failure == nil, "\(report)")
