@@ -8,7 +8,7 @@ package protocol MachineVolume: Sendable {
     func list(_ directory: String) throws -> [String]
     /// Creates an empty file, unless it exists.
     func createFile(_ path: String) throws
-    func rename(_ path: String, to newPath: String) throws
+    func removeFile(_ path: String) throws
     /// Creates a directory unless it exists, and makes its name durable.
     func makeDurableDirectory(_ path: String) throws
     /// Makes the names in a directory durable.

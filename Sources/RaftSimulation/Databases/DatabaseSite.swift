@@ -142,9 +142,7 @@ extension DatabaseSite: MachineVolume {
         try access { $0.close(try $0.open(local(path), .create)) }
     }
 
-    func rename(_ path: String, to newPath: String) throws {
-        try access { try $0.rename(local(path), to: local(newPath)) }
-    }
+    func removeFile(_ path: String) throws { try access { try $0.remove(local(path)) } }
 
     func makeDurableDirectory(_ path: String) throws {
         try access { try $0.createDirectory(local(path)) }

@@ -31,7 +31,9 @@ enum DatabaseTampering {
             site.disk.replaceByHand(DatabaseFile.path, with: nil)
             site.forgetFiles()
         case .loseMarker:
-            site.disk.replaceByHand(Self.marker, with: nil)
+            for name in [Self.marker, "machine.replaceable"] {
+                site.disk.replaceByHand(name, with: nil)
+            }
             site.lacksMarker = true
         case .loseLog:
             let rest: SimulatedDisk = SimulatedDisk()

@@ -31,7 +31,7 @@ final class MachineDirectory {
     /// Whether there are no files, or only files that the library has marked for deletion.
     var isReplaceable: Bool {
         get throws {
-            // Release 0.4.0 ignores the second marker, so both can exist after a rollback.
+            // Both markers can exist after a crash, or after a rollback to release 0.4.0, which ignores the second one.
             if !isComplete, try has(DurableLocation.replaceableMarker) { return true }
             guard try has(DurableLocation.name) else { return true }
             return try volume.list(path).allSatisfy { $0 == "lost+found" }
@@ -91,16 +91,17 @@ final class MachineDirectory {
 
     /// Whether the data directory has an entry. A disk error is thrown, so that it cannot pass for missing files.
     private func has(_ name: String) throws -> Bool {
-        try dataDirectory.map { try volume.list($0).contains(name) } ?? false
+        guard let dataDirectory else { return false }
+        return try volume.list(dataDirectory).contains(name)
     }
 
     private func replaceMarker(_ old: String, by new: String) throws {
         guard let dataDirectory else { return }
-        if try has(old) {
-            try volume.rename("\(dataDirectory)/\(old)", to: "\(dataDirectory)/\(new)")
-        } else {
-            try volume.createFile("\(dataDirectory)/\(new)")
-        }
+        // A power cut during a rename can lose both names. With both markers, the files count as complete.
+        try volume.createFile("\(dataDirectory)/\(new)")
+        try volume.syncDirectory(dataDirectory)
+        guard try has(old) else { return }
+        try volume.removeFile("\(dataDirectory)/\(old)")
         try volume.syncDirectory(dataDirectory)
     }
 }

@@ -8,7 +8,7 @@ struct POSIXMachineVolume: MachineVolume {
 
     func createFile(_ path: String) throws { try Files.open(path, [.write, .create]).close() }
 
-    func rename(_ path: String, to newPath: String) throws { try Files.rename(path, to: newPath) }
+    func removeFile(_ path: String) throws { try Files.unlink(path) }
 
     func makeDurableDirectory(_ path: String) throws { try Files.makeDurableDirectory(path) }
 
