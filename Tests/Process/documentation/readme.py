@@ -25,6 +25,7 @@ from pathlib import Path
 
 import _harness  # noqa: F401
 import environment
+import manual
 import wire
 from cluster import (
     Failure, binary, clean_environment, compile_with_library, expect, free_ports, require_free,
@@ -69,6 +70,8 @@ def check_articles(folder):
         # What an article presumes stands in a comment that readers do not see.
         blocks = re.findall(
             r"^(?:```|<!-- )swift\n(.*?)^(?:```|-->)", article.read_text(), re.DOTALL | re.MULTILINE)
+        # user_package.py builds the code that needs other packages.
+        blocks = [block for block in blocks if not manual.needs_packages(block)]
         home = folder / article.stem
         home.mkdir()
         if blocks and blocks[0].startswith("// swift-tools-version"):

@@ -25,6 +25,12 @@ def blocks(text, language="sh"):
     return [textwrap.dedent(block) for block in found]
 
 
+def needs_packages(block):
+    """True for a manifest that names other packages, and for a file of such a package."""
+    is_manifest = block.startswith("// swift-tools-version")
+    return "https://github.com/" in block if is_manifest else block.startswith("// Sources/")
+
+
 def commands(text):
     """The commands of all shell blocks, with their continuation lines."""
     return [
