@@ -11,6 +11,8 @@ import RaftSimulation
     static let endless: String =
         "WITH d(n) AS (VALUES (0), (1), (2), (3), (4), (5), (6), (7), (8), (9)) "
         + "SELECT count(*) FROM d" + String(repeating: ", d", count: 13)
+    /// Counts 10^4 rows, which exceeds the limit but ends in machine version 1 too.
+    static let long: String = endless.replacing(", d", with: "", maxReplacements: 10)
 
     static func main() throws {
         try checkCommandLimit()
@@ -29,8 +31,8 @@ import RaftSimulation
             "INSERT INTO t (value) VALUES (random())",
             "INSERT INTO t VALUES (9223372036854775807, -1)", "SELECT last_insert_rowid()",
             "CREATE TEMP TABLE t (value)", "DROP TABLE raft_metadata", "COMMIT", "VACUUM",
-            "not SQL", "", endless, "INSERT INTO t (value) \(endless)",
-            "CREATE TABLE c AS \(endless)",
+            "not SQL", "", long, "INSERT INTO t (value) \(long)",
+            "CREATE TABLE c AS \(long)",
             // Whether these reach the limit depends on the rows.
             "SELECT count(*) FROM t a, t b WHERE a.id + b.id > #",
             "REPLACE INTO t (value) SELECT count(*) % 20 FROM t a, t b WHERE a.id + b.id > #",
@@ -64,8 +66,7 @@ import RaftSimulation
 
     /// A log that was written without a limit is replayed without one.
     static func checkFirstVersionHasNoLimit() throws {
-        let command: Statement = Statement(
-            sql: "CREATE TABLE t AS " + endless.replacing(", d", with: "", maxReplacements: 10))
+        let command: Statement = Statement(sql: "CREATE TABLE t AS \(long)")
         try withDatabase(limits) { database in
             try database.beginTransaction()
             let errors: [String?] = try [2, 1].map {

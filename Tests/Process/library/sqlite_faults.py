@@ -70,7 +70,7 @@ def check_adapter(folder):
     adapter = folder / ADAPTER.name
     adapter.write_text(source.replace(limit, ".steps(5000)"))
     check = build(folder / "check", adapter, Path(__file__).with_name("sqlite_conformance.swift"))
-    expect_equal(subprocess.check_output(check, text=True), "passed\n", "Conformance")
+    expect_equal(subprocess.check_output(check, text=True, timeout=120), "passed\n", "Conformance")
 
 
 def body(options):
