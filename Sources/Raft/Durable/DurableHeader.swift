@@ -14,6 +14,13 @@ struct ExecutionCount: Equatable {
     /// A running hash of the executed commands' log positions, terms and times.
     private var digest: UInt64 = 0
 
+    /// Returns the count of imported data. It must differ from that of an empty state, and from that of other imports.
+    static func imported(as id: UInt64) -> ExecutionCount { ExecutionCount(digest: id | 1) }
+
+    private init(digest: UInt64) { self.digest = digest }
+
+    init() {}
+
     mutating func add(_ context: ApplyContext) {
         count += 1
         digest =

@@ -28,13 +28,16 @@ struct DurableLocation: Sendable {
     /// The name that the marker file has instead while the library may delete the state machine's files: they are an
     /// unfinished restore, or it has verified another source.
     static var replaceableMarker: String { "machine.replaceable" }
-    /// The name of the directory that keeps the latest files which were replaced without proof that nothing is lost.
-    static var previousName: String { "machine.previous" }
+    /// The names of the directories that keep files which were replaced without proof that nothing is lost. The library
+    /// never deletes them, so their number bounds the disk space of a member that restarts again and again.
+    static var previousNames: [String] {
+        ["machine.previous"] + (2...8).map { "machine.previous.\($0)" }
+    }
 
-    static func warning(aboutPreviousFiles path: String) -> String {
-        "\(path) has earlier files of the state machine, which the member replaced but could not compare with its "
-            + "log. Delete them, unless they may hold commands that the cluster lacks. In that case, move them out "
-            + "of the data directory, because the next such files replace them"
+    static func warning(aboutPreviousFiles paths: String) -> String {
+        "earlier files of the state machine are in \(paths). The member replaced them, but could not compare them "
+            + "with its log. Delete them, unless they may hold commands that the cluster lacks. With "
+            + "\(previousNames.count) such sets, the member stops when it has to keep another"
     }
 }
 
@@ -96,7 +99,7 @@ protocol DurableControl: AnyObject {
     var replyBytes: Int { get }
     /// What the next open can assume about the files.
     var standing: FileStanding { get }
-    /// The path of the files that the member has set aside, if there were any when the state machine was opened.
+    /// The paths of the files that the member has set aside, if there were any when the state machine was opened.
     var previousFiles: String? { get }
     /// Records the machine version of a restored state, whose migrations have already run.
     func resume(in version: MachineVersion)

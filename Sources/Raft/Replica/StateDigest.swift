@@ -48,5 +48,6 @@ extension Applier where Machine: ~Copyable {
 extension StateMachine where Self: ~Copyable {
     /// Whether the encoding of an output stays the same across upgrades, so that state checksums may cover cached
     /// replies. A `Codable` output does not qualify, because adding an optional property can change its bytes.
-    static var hasStableOutputs: Bool { Output.self is any WireCodable.Type }
+    /// A durable state machine always uses `Codable`.
+    static var hasStableOutputs: Bool { Output.self is any WireCodable.Type && _durable == nil }
 }

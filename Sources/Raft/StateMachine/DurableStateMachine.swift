@@ -15,11 +15,6 @@ public protocol DurableStateMachine: AnyObject, SendableMetatype {
     associatedtype Output: Codable & Sendable
     /// The external values that the state machine is opened with.
     associatedtype Environment: Sendable = Void
-    /// The result of ``migrate(to:)``. Do not declare it: it is `Void` if you implement that method.
-    ///
-    /// It tells the library, without a call, whether a new machine version needs a transaction.
-    @_documentation(visibility: internal)
-    associatedtype MigrationResult = Never?
 
     // MARK: Required
 
@@ -82,32 +77,7 @@ public protocol DurableStateMachine: AnyObject, SendableMetatype {
     /// - Throws: If the hash cannot be read.
     func readStateHash() throws -> UInt64?
 
-    // MARK: Timers
-
-    /// The time of the earliest timer, or `nil` if there is none, which is the default.
-    ///
-    /// Derive it from the stored state, including the changes of the open transaction. The node reads it after it opens
-    /// the state, and after each entry that has changed the state. It may do so outside a transaction.
-    /// - Throws: If the state cannot be read.
-    var nextDeadline: ClusterTime? { get throws }
-
-    /// Fires the timers that are due, in the open transaction.
-    ///
-    /// The node calls it before an entry's commands, but only if ``nextDeadline`` is at or before the entry's time.
-    /// If no entry arrives by then, the leader appends one. See <doc:SchemaMigrations>.
-    /// - Parameter now: The entry's cluster time.
-    /// - Throws: If this member cannot do the work. The member stops, and tries again at its next start.
-    func advance(to now: ClusterTime) throws
-
     // MARK: Upgrades
-
-    /// Changes the state from the previous machine version to `version`, in the open transaction. Return nothing.
-    ///
-    /// Each version from 1 on takes effect once, in order, and at the same position in the log on all members. A new
-    /// cluster runs the migrations up to its first active version before any command. See <doc:SchemaMigrations>.
-    /// - Parameter version: The version that becomes active.
-    /// - Throws: If the migration fails. The member stops without a commit, and tries again at its next start.
-    func migrate(to version: MachineVersion) throws -> MigrationResult
 
     /// The machine versions that this program supports; see ``StateMachine/machineVersions``. The
     /// active version is ``ApplyContext/version``.
@@ -147,19 +117,6 @@ extension DurableStateMachine {
 
     /// Returns ``stateHash``.
     public func readStateHash() throws -> UInt64? { stateHash }
-
-    /// Always `nil`, which suits a state machine without timers.
-    public var nextDeadline: ClusterTime? { nil }
-
-    /// Does nothing, which suits a state machine without timers.
-    public func advance(to now: ClusterTime) throws {}
-
-    /// Stands in for a state machine without migrations. The library never calls it.
-    @_documentation(visibility: internal)
-    public func migrate(to version: MachineVersion) throws -> Never? { nil }
-
-    /// Whether the state machine implements ``migrate(to:)``.
-    package static var hasMigrations: Bool { MigrationResult.self == Void.self }
 
     /// By default, the state machine supports only machine version 1.
     public static var machineVersions: ClosedRange<MachineVersion> { .first ... .first }

@@ -43,6 +43,7 @@ final class DatabaseOperator: GroupPart {
             site.lacksMarker = false
             return true
         }
+        if advises("Remove those sets") { return removePreviousFiles(from: site) }
         guard advises("move them away") else { return false }
         if site.incarnation.hasReportedDamage, members.count == 1 {
             databases.reach(.damagedFilesKept)
@@ -66,14 +67,14 @@ final class DatabaseOperator: GroupPart {
         return true
     }
 
-    /// Moves files that a member has set aside out of its data directory, if it warns of them and they are foreign.
-    func hear(_ warning: String, from member: SimulatedMember) {
-        let site: DatabaseSite = databases.sites[member.position]
-        guard site.previousOrigin == .otherCluster, warning.contains("move them out") else {
-            return
+    /// - Returns: False if the member has room for another set of files.
+    private func removePreviousFiles(from site: DatabaseSite) -> Bool {
+        let paths: [String] = (1...8).map {
+            "machine.previous\($0 > 1 ? ".\($0)" : "")/\(DatabaseFile.name)"
         }
-        site.disk.replaceByHand("machine.previous/\(DatabaseFile.name)", with: nil)
-        site.previousOrigin = .own
+        guard paths.allSatisfy({ site.disk.visibleImage($0) != nil }) else { return false }
+        for path in paths { site.disk.replaceByHand(path, with: nil) }
+        return true
     }
 
     /// Looks for halted members, now and from time to time.

@@ -57,8 +57,6 @@ final class DatabaseSite: @unchecked Sendable {
     var unmounted: SimulatedDiskState?
     var lacksMarker: Bool = false
     var origin: DatabaseTampering.Origin = .own
-    /// The origin of the files that the library has set aside.
-    var previousOrigin: DatabaseTampering.Origin = .own
     /// An earlier copy of the database's file.
     var oldCopy: [UInt8]?
 
@@ -160,7 +158,8 @@ extension DatabaseSite: MachineVolume {
         let path: String = "\(local(directory))/\(DatabaseFile.name)"
         guard let file = disk.visibleImage(path) else { return }
         let isCurrent: Bool = path == DatabaseFile.path
-        databases.checker.willDelete(file, from: isCurrent ? origin : previousOrigin, at: self)
+        // Files that were set aside may be from anywhere, so they count as an only copy.
+        databases.checker.willDelete(file, from: isCurrent ? origin : .otherCluster, at: self)
         try access { try $0.remove(path) }
         if isCurrent { forgetFiles() }
     }
@@ -170,7 +169,6 @@ extension DatabaseSite: MachineVolume {
             try $0.rename(DatabaseFile.path, to: "\(local(destination))/\(DatabaseFile.name)")
         }
         databases.reach(.filesSetAside)
-        previousOrigin = origin
         forgetFiles()
     }
 

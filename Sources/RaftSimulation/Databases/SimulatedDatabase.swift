@@ -6,7 +6,7 @@ internal import Raft
 ///
 /// It adds a row for every command, timer and migration, so one that takes effect twice or never leaves a trace. A
 /// command returns how often its value has been applied. Outside a member's data directory, the rows are only in memory.
-final class SimulatedDatabase: DurableStateMachine {
+final class SimulatedDatabase: MigratingStateMachine, TimerStateMachine {
     /// The members' data directories, which a database finds by its path.
     final class Sites: @unchecked Sendable {
         /// Never iterated.

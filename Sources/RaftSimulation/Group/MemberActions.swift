@@ -157,7 +157,6 @@ final class MemberActions: GroupPart {
                 on: member)
         case .diskTrouble(let text):
             member.hadDiskTrouble = true
-            group.databases?.operator.hear(text, from: member)
             guard text.contains(".values is damaged at byte ") else { break }
             group.values.requireDamage(of: member, toExplain: text)
         case .snapshotTaken(let index, let byteCount):

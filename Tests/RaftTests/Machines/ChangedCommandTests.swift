@@ -28,6 +28,11 @@ private final class DurableTally<Request: Codable & Sendable>: LedgerFiles, Dura
 
 private enum Released: Codable { case add(item: String, note: String?), ping }
 private enum RenamedField: Codable { case add(name: String, note: String?), ping }
+private struct AlsoWireCodable: Codable, WireCodable {
+    let name: String
+    init(from reader: inout ByteReader) throws(DecodingFailure) { name = try String(from: &reader) }
+    func write(to writer: inout ByteWriter) { name.write(to: &writer) }
+}
 private enum RequiredField: Codable { case add(item: String, note: String?, count: Int), ping }
 private enum RenamedCase: Codable { case insert(item: String, note: String?), ping }
 private enum ChangedType: Codable { case add(item: Int, note: String?), ping }
@@ -95,6 +100,7 @@ struct ChangedCommandTests {
         let old = try await makeMember(
             Durable<DurableTally<Released>>.self, probe, snapshots: snapshots, isLarge: isLarge)
         try await expectRefusal(of: Durable<DurableTally<RenamedField>>.self, unused, after: old)
+        try await expectRefusal(of: Durable<DurableTally<AlsoWireCodable>>.self, unused, after: old)
         #expect(unused.withLock { $0.opened } == 0)
         #expect(try await old.start().propose(add).output == 2 + snapshots)
         try await old.stop()

@@ -131,6 +131,15 @@ struct DurableHookTests {
         try await group.stop()
     }
 
+    @Test func `a command after which the deadline cannot be read is skipped`() async throws {
+        let group = try Group(probe)
+        let node = try await crash(group, at: .note("drop timers"), as: CommandToken([1]))
+        try await node.ready()
+        _ = try await node.propose(.note("a"))
+        #expect(try await node.lines() == ["v1", "a"])
+        try await group.stop()
+    }
+
     @Test func `a command whose label forbids it is not skipped`() async throws {
         let group = try Group(probe)
         let node = try await crash(group, at: .failForGood, as: CommandToken(Array("once".utf8)))

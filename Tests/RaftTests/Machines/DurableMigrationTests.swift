@@ -89,6 +89,38 @@ struct DurableMigrationTests {
         try await group.stop()
     }
 
+    @Test func `a program that adds the hook sets no files aside that lack only a version`()
+        async throws
+    {
+        let first = try Group<PlainLedger<Release1>>(probe)
+        _ = try await first.start().propose(.note("a"))
+        try await first.stop()
+        let second = Group<PlainLedger<Release2>>(upgrading: first, probe)
+        let node = try second.start()
+        try await node.awaitVersion(2)
+        try await node.snapshot()
+        try await second.stop()
+        let group = Group<Ledger<Release2>>(upgrading: second, probe)
+        #expect(try await group.start().lines() == ["a"])
+        #expect(!Files.exists(group.path() + "/machine.previous"))
+        try await group.stop()
+    }
+
+    @Test func `the files of a former member are imported only with their own version`()
+        async throws
+    {
+        let (old, work) = (try await makeOldMember(), try TemporaryDirectory())
+        func create(version: MachineVersion) throws {
+            try Backup.create(
+                file: work.path + "/import", for: Ledger<Release2>.self, environment: probe,
+                version: version
+            ) { try FileTree.copy(old.path() + "/machine", to: $0) }
+        }
+        let error = #expect(throws: RaftError.self) { try create(version: 1) }
+        #expect(error?.message.contains("`version: 2`") == true)
+        try create(version: 2)
+    }
+
     @Test func `a state machine without the hooks gets no transaction for a version or a tick`()
         async throws
     {

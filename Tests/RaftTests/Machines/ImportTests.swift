@@ -102,6 +102,21 @@ struct ImportTests {
         try await group.stop()
     }
 
+    @Test func `a standby copies the rows of an imported cluster that has run no command`()
+        async throws
+    {
+        let (sources, standbys) = (
+            try makeGroup(from: [makeBackup(of: [1, 2])]),
+            try MachineGroup<Durable<FileRows>>(probe)
+        )
+        let (source, standby) = (try sources.start(), try standbys.start())
+        try await standby.becomeStandby()
+        let following = Task { await standby.follow(source, retryDelay: .milliseconds(5)) }
+        try await waitUntil { (try? await standby.rows) == [1, 2] }
+        following.cancel()
+        for stop in [standbys.stop, sources.stop] { try await stop(1) }
+    }
+
     @Test(.slow) func `members with different imports do not form a cluster`() async throws {
         let group = try makeGroup(from: [makeBackup(of: [1]), makeBackup(of: [2], named: "other")])
         for member in 1...2 { try group.start(member) }

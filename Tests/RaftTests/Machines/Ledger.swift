@@ -113,13 +113,17 @@ class LedgerFiles {
     }
 }
 
-/// A ledger with only the requirements of release 0.4.0.
+/// A ledger with only the requirements of release 0.4.0. It has members of its own with the names of the later hooks.
 final class PlainLedger<Release: LedgerRelease>: LedgerFiles, DurableStateMachine {
     static var machineVersions: ClosedRange<MachineVersion> { .first...Release.newest }
+
+    var nextDeadline: ClusterTime? { .zero }
+    func advance(to now: ClusterTime) throws { try record("own advance") }
+    func migrate(to version: MachineVersion) throws { try record("own migrate") }
 }
 
 /// A ledger with all hooks.
-final class Ledger<Release: LedgerRelease>: LedgerFiles, DurableStateMachine {
+final class Ledger<Release: LedgerRelease>: LedgerFiles, MigratingStateMachine, TimerStateMachine {
     private var mistake: Mistake? { probe.withLock { $0.mistake } }
     private var storedAlarms: [ClusterTime] = []
 
@@ -138,6 +142,9 @@ final class Ledger<Release: LedgerRelease>: LedgerFiles, DurableStateMachine {
     var nextDeadline: ClusterTime? {
         get throws {
             try check("deadline")
+            if contents.lines.contains("drop timers") {
+                throw FileRows.Failure(description: "no such table")
+            }
             return contents.alarms.filter {
                 mistake != .timerInMemory || !storedAlarms.contains($0)
             }.min()

@@ -67,14 +67,27 @@ struct PreviousFilesTests {
         #expect(warnings.contains { $0.description.contains("machine.previous") })
     }
 
-    @Test func `only the latest files are set aside`() async throws {
+    @Test(arguments: [7, 8])
+    func `files that were set aside stay, and a member stops instead of keeping a ninth set`(
+        sets: Int
+    ) async throws {
         let group = try await makeMemberWithForkedFiles(starts: 1)
-        let previous = group.path() + "/machine.previous"
-        try Files.makeDurableDirectory(previous)
-        try Files.open(previous + "/earlier", [.write, .create]).close()
-        _ = try await group.start().rows
-        try await group.stop()
-        #expect(try Files.list(previous) == ["rows"])
+        let earlier = (1...sets).map {
+            group.path() + "/machine.previous" + ($0 > 1 ? ".\($0)" : "")
+        }
+        for path in earlier {
+            try Files.makeDurableDirectory(path)
+            try Files.open(path + "/earlier", [.write, .create]).close()
+        }
+        if sets == 8 {
+            #expect(try await group.failureOfStart()?.message.contains("Remove those sets") == true)
+        } else {
+            #expect(try await group.start().rows == Array(1...9))
+            try await group.stop()
+        }
+        let kept = sets == 8 ? "/machine" : "/machine.previous.8"
+        #expect(try storedRows(in: group.path() + kept) == [1, 100])
+        for path in earlier { #expect(try Files.list(path) == ["earlier"]) }
     }
 
     @Test func `files that have matched the log are not kept when a snapshot is installed`()

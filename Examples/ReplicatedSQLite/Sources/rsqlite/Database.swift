@@ -47,7 +47,7 @@ final class Database: ReadViewStateMachine {
     private let limits: Limits
     private let path: String
     private let connection: Connection
-    /// The commands that have succeeded in the open transaction.
+    /// The statements that have succeeded in the open transaction.
     private var uncommitted: [Statement] = []
 
     init(directory: String, _ limits: Limits) throws {
@@ -68,8 +68,7 @@ final class Database: ReadViewStateMachine {
         let limit: Limit? = Self.commandLimit(in: context.version)
         try connection.run("SAVEPOINT command")
         do {
-            reply.rows = try connection.runForClient(command, limit: limit)
-            uncommitted.append(command)
+            reply.rows = try change(command, limit: limit)
         } catch let error as SQLError {
             reply.error = error.description
             guard connection.isInTransaction else {
@@ -83,6 +82,17 @@ final class Database: ReadViewStateMachine {
         }
         try connection.run("RELEASE command")
         return reply
+    }
+
+    /// Runs a statement in the open transaction. If you add migrations or timers, use it for all their
+    /// changes: when a later command is interrupted, only these statements run again.
+    @discardableResult
+    func change(_ statement: Statement) throws -> [[String?]] { try change(statement, limit: nil) }
+
+    private func change(_ statement: Statement, limit: Limit?) throws -> [[String?]] {
+        let rows: [[String?]] = try connection.runForClient(statement, limit: limit)
+        uncommitted.append(statement)
+        return rows
     }
 
     func commit(metadata: [(key: Int64, value: [UInt8]?)]) throws {

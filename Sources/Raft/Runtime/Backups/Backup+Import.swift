@@ -14,8 +14,8 @@ extension Backup {
     ///   - environment: The value passed to the state machine's initializer.
     ///   - version: The machine version that the data has. The default is the lowest supported one.
     ///   - fill: Creates the state machine's files in an empty directory under `$TMPDIR`, and closes them.
-    /// - Throws: The error of `fill`, or a ``RaftError``: `.invalidConfiguration` if the backup file exists or `fill`
-    ///   has created no file, `.unsupportedMachineVersion`, `.noSpace` or `.inputOutput`.
+    /// - Throws: The error of `fill`, or a ``RaftError``: `.invalidConfiguration` if the backup file exists, `fill`
+    ///   has created no file or the files record another version, `.unsupportedMachineVersion`, `.noSpace` or `.inputOutput`.
     /// - Returns: A description of the backup. Its cluster, index and members are placeholders.
     @discardableResult
     public static func create<Machine: DurableStateMachine>(
@@ -148,7 +148,7 @@ extension Backup {
         }
         var filling: Result<Void, any Error> = .success(())
         let store: DurableStore<Machine> = DurableStore(
-            at: nil, environment,
+            at: nil, environment, snapshot: .imported(as: SystemRandom.uint64()),
             restore: { directory in
                 filling = Result {
                     try fill(directory)
@@ -164,6 +164,16 @@ extension Backup {
         if let cause = store.openingError {
             throw RaftError(
                 .inputOutput, "\(Machine.self) cannot open the imported files: \(cause)")
+        }
+        // The files of a former member know their version. With another one, migrations would run twice or never.
+        if Machine.hasMigrations,
+            let version = DurableHeader(try store.machine?.metadata(for: 0))?.version,
+            version >= .first, version != origin.versions.machine
+        {
+            throw RaftError(
+                .invalidConfiguration,
+                "the imported files have machine version \(version), not \(origin.versions.machine). Pass "
+                    + "`version: \(version)`")
         }
         var applier: Applier<Durable<Machine>> = Applier(
             Durable(store: store), metadata, abilities: abilities, steps: 256)

@@ -37,7 +37,11 @@ struct DurableOpening<Machine: DurableStateMachine> {
             }
         }
         try verify()
-        if mayBeOnlyCopy { try directory.setAside() }
+        if mayBeOnlyCopy, try !directory.setAside() {
+            throw refusal(
+                "have to be replaced, but \(DurableLocation.previousNames.count) earlier sets are still kept in "
+                    + "\(DurableLocation.previousNames[0])*. Remove those sets, and start again")
+        }
         try directory.empty()
         try restore(directory.path)
         var (journal, version): (ReplyJournal?, MachineVersion) = (nil, MachineVersion(0))
@@ -95,9 +99,9 @@ struct DurableOpening<Machine: DurableStateMachine> {
             )
         }
         // A copy of the data directory that has run separately has the same cluster id, and can have the same terms.
-        // So only a comparison with the log proves that the files belong to the snapshot's history.
-        return location.standing == .matchedLog || header.executed == ExecutionCount()
-            ? .covered : .unverified
+        // So only a comparison with the log, or with the snapshot's commands, proves that they have the same history.
+        let isKnown: Bool = header.executed == snapshot || header.executed == ExecutionCount()
+        return location.standing == .matchedLog || isKnown ? .covered : .unverified
     }
 
     private func openFiles() throws -> (Machine, DurableHeader) {

@@ -130,8 +130,16 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
     func apply(_ command: Machine.Command, _ context: ApplyContext) -> Machine.Output? {
         executed.add(context)
         guard let machine = beginChange() else { return nil }
-        do { return try machine.apply(command, context) } catch { fail(in: context, error) }
-        return nil
+        do {
+            let output: Machine.Output = try machine.apply(command, context)
+            // A command can leave a state whose deadline cannot be read, for example by dropping a table. That must
+            // count against the command, or no member could ever start again.
+            knownDeadline = .some(try machine.asTimerMachine?.nextDeadline)
+            return output
+        } catch {
+            fail(in: context, error)
+            return nil
+        }
     }
 
     /// Begins a transaction if there is none, and returns the state machine unless it has failed.
@@ -198,8 +206,10 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
     // MARK: Timers and migrations
 
     var deadline: ClusterTime? {
-        if case .none = knownDeadline {
-            knownDeadline = attempt(to: "read its next deadline") { try $0.nextDeadline }
+        if case .none = knownDeadline, failure == nil, let machine {
+            do { knownDeadline = .some(try machine.asTimerMachine?.nextDeadline) } catch {
+                fail(inHook: "read its next deadline", error)
+            }
         }
         return knownDeadline ?? nil
     }
@@ -215,7 +225,9 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
         }
         guard let deadline, deadline <= now, let machine = beginChange() else { return }
         executed.timers = ExecutionCount.Timers(count: executed.timers.count &+ 1, last: now)
-        do { try machine.advance(to: now) } catch { fail(inHook: "fire its timers", error) }
+        do { try machine.asTimerMachine?.advance(to: now) } catch {
+            fail(inHook: "fire its timers", error)
+        }
     }
 
     func resume(in version: MachineVersion) { self.version = version }
@@ -224,7 +236,7 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
         guard Machine.hasMigrations, replayEnd == nil else { return version = active }
         while version < active, let machine = beginChange() {
             version = MachineVersion(version.rawValue + 1)
-            do { _ = try machine.migrate(to: version) } catch {
+            do { try (machine as? any MigratingStateMachine)?.migrate(to: version) } catch {
                 fail(inHook: "migrate to version \(version)", error)
             }
         }

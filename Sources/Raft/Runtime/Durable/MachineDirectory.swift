@@ -59,22 +59,26 @@ final class MachineDirectory {
         try volume.emptyTree(path)
     }
 
-    /// The path of the files that ``setAside()`` has kept; nil if there are none.
+    /// The paths of the files that ``setAside()`` has kept, separated by commas; nil if there are none.
     var previousFiles: String? {
-        guard let dataDirectory, (try? has(DurableLocation.previousName)) == true else {
-            return nil
-        }
-        return "\(dataDirectory)/\(DurableLocation.previousName)"
+        guard let dataDirectory, let names = try? volume.list(dataDirectory) else { return nil }
+        let kept: [String] = DurableLocation.previousNames.filter(names.contains)
+        return kept.isEmpty ? nil : kept.map { "\(dataDirectory)/\($0)" }.joined(separator: ", ")
     }
 
-    /// Keeps the files in another directory, in place of those that were kept before. The state machine must be closed.
-    func setAside() throws {
-        guard let dataDirectory else { return }
-        let destination: String = "\(dataDirectory)/\(DurableLocation.previousName)"
-        try volume.makeDurableDirectory(destination)
-        try volume.emptyTree(destination)
-        try volume.moveTree(path, to: destination)
-        try volume.syncDirectory(dataDirectory)
+    /// Keeps the files in another directory. The state machine must be closed.
+    /// - Returns: False if all such directories are in use. Nothing has changed then.
+    func setAside() throws -> Bool {
+        guard let dataDirectory else { return true }
+        for name in DurableLocation.previousNames {
+            let destination: String = "\(dataDirectory)/\(name)"
+            guard try !has(name) || volume.list(destination).isEmpty else { continue }
+            try volume.makeDurableDirectory(destination)
+            try volume.moveTree(path, to: destination)
+            try volume.syncDirectory(dataDirectory)
+            return true
+        }
+        return false
     }
 
     /// Throws if the disk is nearly full, or if a test write to it fails.

@@ -23,8 +23,13 @@ struct POSIXMachineVolume: MachineVolume {
         if (try? Files.readLink(directory)) != nil
             || (try? Files.rename(directory, to: destination)) == nil
         {
-            try FileTree.copy(directory, to: destination)
-            try FileTree.sync(destination)
+            // An interrupted copy must not pass for a whole one. The original is still there, so it can be redone.
+            let partial: String = destination + ".partial"
+            try Files.makeDurableDirectory(partial)
+            try FileTree.empty(partial)
+            try FileTree.copy(directory, to: partial)
+            try FileTree.sync(partial)
+            try Files.rename(partial, to: destination)
         }
     }
 

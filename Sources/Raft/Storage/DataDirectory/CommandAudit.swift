@@ -10,9 +10,10 @@ struct CommandAudit: Sendable {
     private let newestVersion: MachineVersion
 
     /// Returns nil unless the commands are encoded through `Codable`, where an edit of the type changes the format.
+    /// A durable state machine always uses `Codable`.
     init?<Machine: StateMachine & ~Copyable>(_: Machine.Type) {
         guard Machine.Command.self is any Decodable.Type,
-            !(Machine.Command.self is any WireCodable.Type)
+            Machine._durable != nil || !(Machine.Command.self is any WireCodable.Type)
         else { return nil }
         newestVersion = Machine.machineVersions.upperBound
         decode = { bytes throws(DecodingFailure) in

@@ -93,9 +93,9 @@ final class DurableExamination<Machine: DurableStateMachine, State: Equatable> {
     private func migrate(_ machine: Machine, from old: MachineVersion, to new: MachineVersion)
         throws
     {
-        guard Machine.hasMigrations else { return }
+        guard let machine = machine as? any MigratingStateMachine else { return }
         for number in old.rawValue..<new.rawValue {
-            _ = try call("migrate(to: \(number + 1))") {
+            try call("migrate(to: \(number + 1))") {
                 try machine.migrate(to: MachineVersion(number + 1))
             }
         }
@@ -119,6 +119,7 @@ final class DurableExamination<Machine: DurableStateMachine, State: Equatable> {
     }
 
     private func fireTimers(of machine: Machine, at now: ClusterTime) throws {
+        guard let machine = machine.asTimerMachine else { return }
         for _ in 0..<Self.maximumTicks {
             guard let deadline = try call("nextDeadline", { try machine.nextDeadline }),
                 deadline <= now
@@ -142,7 +143,7 @@ final class DurableExamination<Machine: DurableStateMachine, State: Equatable> {
         (
             try call("reading the state") { try read(machine) },
             try call("readStateHash()", machine.readStateHash),
-            try call("nextDeadline") { try machine.nextDeadline }
+            try call("nextDeadline") { try machine.asTimerMachine?.nextDeadline }
         )
     }
 
