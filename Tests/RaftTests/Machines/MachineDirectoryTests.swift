@@ -8,7 +8,7 @@ import Testing
 struct MachineDirectoryTests {
     /// A data directory on a simulated disk, with the operations that its markers need.
     private struct Volume: MachineVolume {
-        let disk = SimulatedDisk()
+        let disk = RaftSimulation.SimulatedDisk()
 
         private func local(_ path: String) -> String { String(path.dropFirst("data/".count)) }
 
