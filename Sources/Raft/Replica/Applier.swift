@@ -362,8 +362,8 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
     static func unsupported(_ why: String, _ abilities: Abilities) -> RaftError {
         RaftError(
             .unsupportedMachineVersion,
-            "\(why), but this program supports \(abilities.words); start this member with the release that "
-                + "the other members run")
+            "\(why), but this program supports \(abilities.words); start this member with a release that "
+                + "supports that version")
     }
 
     static func undecodable(_ entry: LogEntry, _ why: String) -> RaftError {

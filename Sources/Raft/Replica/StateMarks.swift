@@ -175,15 +175,13 @@ extension Divergence: CustomStringConvertible {
                 "changes the state or its hash"
             }
         let upgrade: String =
-            "if the members run different programs, the cause is probably that one \(change) "
-            + "without a new machine version: run the same program on all members; otherwise, "
-        if isPersistent { return upgrade + "check that the state machine is deterministic" }
+            "If the members run different programs, check whether one \(change) without a new machine version"
+        if isPersistent { return "check that the state machine is deterministic. \(upgrade)" }
         if isOutvoted {
-            return upgrade
-                + "check that the state machine is deterministic, and this machine's memory and disk"
+            return
+                "check that the state machine is deterministic, and this machine's memory and disk. \(upgrade)"
         }
-        return upgrade
-            + "if none of them rebuilds its state, check that the commands after last_equal_index are "
-            + "deterministic, then restore a backup of the member whose state you trust"
+        return "check that the commands after last_equal_index are deterministic. \(upgrade). "
+            + "If no member rebuilds its state, restore a backup of the member whose state you trust"
     }
 }

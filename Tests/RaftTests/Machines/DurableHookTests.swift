@@ -140,6 +140,17 @@ struct DurableHookTests {
         try await group.stop()
     }
 
+    @Test func `a backup does not wait for a replay that has halted`() async throws {
+        let group = try Group(probe)
+        let node = try await crash(group, at: .failForGood, as: CommandToken([1]))
+        try await waitUntil { await node.status().halt != nil }
+        var status = await node.status()
+        status.commitIndex = status.appliedIndex.next
+        var wait = SnapshotWait(replayEnd: status.commitIndex)
+        #expect(throws: BackupError.self) { try wait.next(after: status) }
+        try await group.stop()
+    }
+
     @Test func `a command whose label forbids it is not skipped`() async throws {
         let group = try Group(probe)
         let node = try await crash(group, at: .failForGood, as: CommandToken(Array("once".utf8)))

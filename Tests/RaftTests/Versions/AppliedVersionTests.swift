@@ -49,7 +49,7 @@ import Testing
         #expect(
             message.hasPrefix(
                 "entry 2 activates machine version 2, but this program supports 1 alone"))
-        #expect(message.hasSuffix("start this member with the release that the other members run"))
+        #expect(message.hasSuffix("start this member with a release that supports that version"))
         #expect(applier.index == LogIndex(1))
         #expect(applier.versions.machine == 1)
     }

@@ -26,9 +26,11 @@ package struct SnapshotWait {
 
     package mutating func next(after status: NodeStatus) throws(BackupError) -> Step {
         // A durable state machine can take a snapshot only once the replay has reached its files. If the log lacks
-        // those entries, that needs a leader.
+        // those entries, that needs a leader. If the member has halted at one of them, it may need an operator.
         if wanted == nil, let replayEnd, status.appliedIndex < replayEnd {
-            guard status.commitIndex >= replayEnd else { throw .unavailable(.unavailable) }
+            guard status.commitIndex >= replayEnd, status.halt == nil else {
+                throw .unavailable(.unavailable)
+            }
             return .wait
         }
         let index: LogIndex = wanted ?? status.appliedIndex
