@@ -11,8 +11,8 @@ package struct MachineSummary: Sendable {
     var hasSessions: Bool = false
     /// The size of the cached replies that a durable state machine stores until the next snapshot.
     var replyBytes: Int = 0
-    /// The last entry that a durable state machine's files reflect.
-    var lastStored: LogEnd?
+    /// The entries that a durable state machine's files record as committed.
+    var knownCommitted: [LogEnd] = []
     var canBeginSnapshot: Bool = false
     var isTakingSnapshot: Bool = false
     var snapshotFailure: RaftError?
@@ -152,7 +152,8 @@ package final class MachineJobs<Machine: StateMachine & ~Copyable> {
             index: applier.index, visibleIndex: applier.readContext.appliedIndex,
             stateHash: stateHash, standby: applier.standby,
             hasSessions: applier.holder.table.count + applier.holder.table.tokens.count > 0,
-            replyBytes: applier.durable?.replyBytes ?? 0, lastStored: applier.durable?.lastStored,
+            replyBytes: applier.durable?.replyBytes ?? 0,
+            knownCommitted: applier.durable?.knownCommitted ?? [],
             canBeginSnapshot: applier.machine.canBeginCapture,
             isTakingSnapshot: applier.capturing != nil,
             snapshotFailure: applier.durable?.snapshotFailure,
@@ -169,6 +170,7 @@ package final class MachineJobs<Machine: StateMachine & ~Copyable> {
         notify: Watcher?, until isTimeUp: () -> Bool
     ) -> [Step] {
         applier.durable?.noteSnapshot(at: batch.snapshotIndex)
+        if let settled = batch.settled { applier.durable?.noteSettled(settled) }
         defer { recorder?.move(to: nil) }
         var steps: [Step] = []
         do throws(RaftError) {

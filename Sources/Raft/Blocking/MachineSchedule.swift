@@ -14,6 +14,8 @@ package struct MachineBatch: Sendable {
     package let entries: [(entry: LogEntry, precautions: Precautions?)]
     let stream: StreamID
     let snapshotIndex: LogIndex
+    /// The last entry that is both committed and on this member's disk, if its term is known.
+    let settled: LogEnd?
 }
 
 /// Chooses the jobs of a blocking state machine's thread, and passes their results to the ``Member``.
@@ -113,7 +115,10 @@ package struct MachineSchedule: Sendable {
         member.replica?.awaitValues(at: now)
         applyStart = now.monotonic
         startJob(for: &member)
-        return .apply(MachineBatch(entries: entries, stream: stream, snapshotIndex: snapshotIndex))
+        let settled: LogEnd? = member.replica?.settledEntry
+        return .apply(
+            MachineBatch(
+                entries: entries, stream: stream, snapshotIndex: snapshotIndex, settled: settled))
     }
 
     private mutating func startJob(for member: inout Member) {
@@ -166,7 +171,7 @@ package struct MachineSchedule: Sendable {
     package func finishBegin(
         for member: inout Member, _ recorder: (any ApplyRecorder)?, at now: Moment
     ) {
-        if let stored = summary.lastStored { member.replica?.noteCommitted(stored, at: now) }
+        for entry in summary.knownCommitted { member.replica?.noteCommitted(entry, at: now) }
         recorder?.reached(summary.visibleIndex)
         guard let path = summary.previousFiles else { return }
         member.actions.append(

@@ -56,8 +56,8 @@ extension ExecutionCount: WireCodable {
 
 /// The record under metadata key 0 of a ``DurableStateMachine``, which says how much of the log its files reflect.
 ///
-/// It is encoded as its properties in order, followed by their CRC32C. Format 2 adds the byte 2, ``term`` and
-/// ``version``, which release 0.4.0 ignores.
+/// It is encoded as its properties in order, followed by their CRC32C. Format 2 adds the byte 2, ``term``,
+/// ``version`` and ``settled``, which release 0.4.0 ignores.
 struct DurableHeader {
     var executed: ExecutionCount
     let cluster: ClusterID
@@ -75,6 +75,9 @@ struct DurableHeader {
     var term: Term = .zero
     /// The machine version of the state; nil in a header of release 0.4.0. It is 0 before the first migrations.
     var version: MachineVersion?
+    /// The last entry that was committed and on the member's disk at the transaction. It can be after ``index``. A
+    /// replay needs it to pass a skipped command, because the decision to skip is in a later entry.
+    var settled: LogEnd?
 
     private static var format: UInt8 { 2 }
 
@@ -84,7 +87,7 @@ struct DurableHeader {
     }
 
     var encoded: [UInt8] {
-        var writer: ByteWriter = ByteWriter(capacity: 96)
+        var writer: ByteWriter = ByteWriter(capacity: 128)
         executed.write(to: &writer)
         for number in [cluster.high, cluster.low, index.rawValue, repliesAfter] {
             writer.write(number)
@@ -92,7 +95,12 @@ struct DurableHeader {
         for key in [oldestKey, firstKey, nextKey] { writer.write(key) }
         writer.write(Self.format)
         writer.write(term.rawValue)
-        if let version { writer.write(version.rawValue) }
+        guard let version else { return writer.sealed }
+        writer.write(version.rawValue)
+        if let settled {
+            writer.write(settled.term.rawValue)
+            writer.write(settled.index.rawValue)
+        }
         return writer.sealed
     }
 }
@@ -114,6 +122,7 @@ extension DurableHeader {
         else { return }
         term = Term(number)
         version = (try? reader.read(UInt32.self)).map { MachineVersion($0) }
+        settled = try? LogEnd(term: Term(reader.read(UInt64.self)), index: LogIndex(reader.read()))
     }
 }
 

@@ -93,8 +93,10 @@ protocol DurableControl: AnyObject {
     /// While the member replays log entries whose effects the durable state machine has already stored in its own
     /// files, the index of the last such entry. Otherwise nil.
     var replayEnd: LogIndex? { get }
-    /// The last entry that the state machine has committed to its files, with term zero if they do not record it.
-    var lastStored: LogEnd? { get }
+    /// The entries that the state machine's files record as committed. A term is zero if they do not record it.
+    var knownCommitted: [LogEnd] { get }
+    /// Reports the last entry that is both committed and on this member's disk. The next transaction records it.
+    func noteSettled(_ entry: LogEnd)
     /// The size of the cached replies in the state machine's metadata, which the next snapshot would make obsolete.
     var replyBytes: Int { get }
     /// What the next open can assume about the files.

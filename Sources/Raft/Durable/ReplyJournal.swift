@@ -67,6 +67,8 @@ struct ReplyJournal {
         }
     }
 
+    mutating func noteSettled(_ entry: LogEnd) { header.settled = entry }
+
     mutating func beginSnapshot(at index: LogIndex) {
         snapshot = (index, header.executed.count, header.nextKey)
     }

@@ -44,7 +44,13 @@ extension Replica {
         effects.list = taken
     }
 
-    /// Raises the commit index to an entry that this member has applied before a restart, if the log has that entry.
+    /// The last entry that is both committed and on this member's disk; nil if the log no longer has its term.
+    var settledEntry: LogEnd? {
+        guard case .term(let term) = core.log.term(at: core.settledIndex) else { return nil }
+        return LogEnd(term: term, index: core.settledIndex)
+    }
+
+    /// Raises the commit index to an entry that was committed before a restart, if the log has that entry.
     ///
     /// The commit index in the log is written lazily, so a durable state machine's files can be ahead of it.
     mutating func noteCommitted(_ entry: LogEnd, at now: Moment) {

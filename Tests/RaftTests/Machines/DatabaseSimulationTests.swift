@@ -13,8 +13,8 @@ struct DatabaseSimulationTests {
         return (first, count)
     }()
 
-    /// Together, these seeds find the mutants in `durable_machines.toml`.
-    @Test(arguments: [(UInt64(1), false), (2, false), (11, false), (1, true)])
+    /// Together, these seeds find the mutants in `durable_machines.toml`. In the last, a lone member replays a skipped command.
+    @Test(arguments: [(UInt64(1), false), (2, false), (11, false), (1, true), (726_102_837, false)])
     func `durable machines survive the faults of chosen seeds`(seed: UInt64, isHosted: Bool) {
         let report = DatabaseRun.run(seed: seed, isHosted: isHosted)
         #expect(report.failure == nil, "\(report)")

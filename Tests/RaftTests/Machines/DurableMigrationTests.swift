@@ -76,9 +76,10 @@ struct DurableMigrationTests {
         _ = try await first.propose(.note("a"))
         try await old.stop()
         if isHeaderOld {
-            // The header of release 0.4.0 lacks the format byte, the term and the version.
+            // The header of release 0.4.0 lacks the format byte and all that follows it.
             let files = try LedgerFiles(directory: old.path() + "/machine", probe)
-            let header = ByteWriter(try #require(files.metadata(for: 0)).dropLast(17)).sealed
+            let header = ByteWriter(try #require(files.metadata(for: 0)).prefix(73).map { $0 })
+                .sealed
             try #require(header.count == 77 && DurableHeader(header)?.version == nil)
             try files.commit(metadata: [(0, header)])
         }

@@ -123,7 +123,12 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
 
     // MARK: Commands
 
-    var lastStored: LogEnd? { journal.map { LogEnd(term: $0.header.term, index: $0.header.index) } }
+    var knownCommitted: [LogEnd] {
+        guard let header = journal?.header else { return [] }
+        return [LogEnd(term: header.term, index: header.index), header.settled].compactMap { $0 }
+    }
+
+    func noteSettled(_ entry: LogEnd) { journal?.noteSettled(entry) }
 
     /// Applies a command in the open transaction, and begins a transaction if there is none.
     /// - Returns: nil if the state machine has failed.
