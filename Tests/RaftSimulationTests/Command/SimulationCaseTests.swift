@@ -74,6 +74,8 @@ import Testing
         var found: [String] = []
         func walk(_ value: Any, _ path: String) {
             if known.contains(path) { return found.append(path) }
+            // Cases store it under its name in release 0.4.0.
+            if path == "clockOffsetMilliseconds" { return found.append("clockOffset") }
             // It is stored as a part of options.clockJumpLimit.
             if path == "options.isClockJumpLimitExplicit" { return }
             // Only a RaftHost sets it, and the simulator runs none.
