@@ -10,6 +10,8 @@ struct FunctionLibraries {
     struct Library {
         let compiled: LuaLibrary
         let text: [UInt8]
+        /// The lowercased names of its functions, in their order.
+        fileprivate let keys: [String]
         fileprivate let size: Int
         fileprivate let digest: UInt64
 
@@ -37,6 +39,7 @@ struct FunctionLibraries {
                 throw KVError(text: error.message, isLimit: error.isLimit)
             }
             self.text = text
+            keys = compiled.functions.map { $0.name.lowercased() }
             size = compiled.functions.reduce(text.count) {
                 $0 + FunctionLibraries.overhead + $1.name.utf8.count + ($1.description?.count ?? 0)
             }
@@ -96,9 +99,8 @@ struct FunctionLibraries {
         guard old == nil || mayReplace else {
             throw KVError("ERR Library '\(name)' already exists")
         }
-        var taken: Set<String> = []
-        for function in library.compiled.functions {
-            let key = function.name.lowercased()
+        var taken: Set<String> = Set(minimumCapacity: library.keys.count)
+        for (function, key) in zip(library.compiled.functions, library.keys) {
             guard taken.insert(key).inserted, functions[key]?.of.name ?? name == name else {
                 throw KVError("ERR Function \(function.name) already exists")
             }
@@ -108,8 +110,8 @@ struct FunctionLibraries {
         }
         if old != nil { _ = remove(name) }
         all.insert(library, at: place)
-        for function in library.compiled.functions {
-            functions[function.name.lowercased()] = (function, library.compiled)
+        for (function, key) in zip(library.compiled.functions, library.keys) {
+            functions[key] = (function, library.compiled)
         }
         size += library.size
         digest &+= library.digest
@@ -119,7 +121,7 @@ struct FunctionLibraries {
     mutating func remove(_ name: String) -> Bool {
         guard self.library(named: name) != nil else { return false }
         let library: Library = all.remove(at: position(of: name))
-        for function in library.compiled.functions { functions[function.name.lowercased()] = nil }
+        for key in library.keys { functions[key] = nil }
         size -= library.size
         digest &-= library.digest
         return true

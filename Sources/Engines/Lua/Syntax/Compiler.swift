@@ -9,12 +9,13 @@ struct Compiler {
     let dialect: Dialect
     private let source: Source
     private var finished: [FunctionCode]
+    /// The register of each of the tree's local variables, within the function that declares it.
+    private var registers: [Int] = []
 
     // The function at work.
     var code = FunctionCode()
     /// The places of the constants after the first eight.
     private var constants: [FunctionCode.Constant: Int] = [:]
-    private var registers: [Int: Int] = [:]
     /// Indexes into `code.locals` of the variables in scope. Their registers rise.
     private var openLocals: [Int] = []
     /// The first register that nobody uses.
@@ -28,6 +29,7 @@ struct Compiler {
     {
         let finished = Array(repeating: FunctionCode(), count: tree.functions.count)
         var compiler = Compiler(tree: tree, source: source, dialect: dialect, finished: finished)
+        compiler.registers = Array(repeating: 0, count: tree.locals.count)
         try compiler.function(0, captures: [])
         return compiler.finished
     }
@@ -49,6 +51,10 @@ struct Compiler {
         code.parameterCount = function.parameters.count
         code.line = function.line
         line = function.line
+        if !function.body.isEmpty {
+            code.instructions.reserveCapacity(8)
+            code.lines.reserveCapacity(8)
+        }
         _ = try allocate(function.parameters.count)
         declare(function.parameters, from: 0)
         try block(function.body)
@@ -68,8 +74,10 @@ struct Compiler {
         }
         var inner = Compiler(tree: tree, source: source, dialect: dialect, finished: [])
         swap(&inner.finished, &finished)
+        swap(&inner.registers, &registers)
         try inner.function(index, captures: captures)
         swap(&inner.finished, &finished)
+        swap(&inner.registers, &registers)
         emit(Instruction(.closure, a: target, long: index))
     }
 
@@ -125,7 +133,7 @@ struct Compiler {
     /// Gives registers back, from `first` on.
     mutating func release(from first: Int) { free = first }
 
-    func register(ofLocal local: Int) -> Int { registers[local] ?? 0 }
+    func register(ofLocal local: Int) -> Int { registers[local] }
 
     /// Has variables live in registers that hold their values.
     mutating func declare(_ locals: [Int], from first: Int) {

@@ -9,6 +9,8 @@ struct Lexer {
     /// Where the present token begins, for error messages.
     private var start = 0
     private(set) var line = 1
+    /// The latest short name or string for each hash value. Repeated ones share its memory.
+    private var recent: [[UInt8]] = Array(repeating: [], count: 64)
 
     /// The keywords, each with its letters in one integer. None has more than eight.
     private static let keywords: [(letters: UInt64, keyword: Keyword)] = Keyword.allCases.map {
@@ -126,7 +128,24 @@ struct Lexer {
         {
             return .keyword(known.keyword)
         }
-        return .name(Array(text[start..<position]))
+        return .name(sharedBytes(start..<position))
+    }
+
+    /// Returns a part of the text, without an allocation if the same bytes have occurred recently.
+    private mutating func sharedBytes(_ range: Range<Int>) -> [UInt8] {
+        guard range.count <= 32 else { return Array(text[range]) }
+        var hash: UInt32 = 0
+        for index in range { hash = (hash ^ UInt32(text[index])) &* 0x9E37_79B1 }
+        let slot: Int = Int(hash >> 26)
+        let known: [UInt8] = recent[slot]
+        if known.count == range.count,
+            known.indices.allSatisfy({ known[$0] == text[range.lowerBound + $0] })
+        {
+            return known
+        }
+        let bytes: [UInt8] = Array(text[range])
+        recent[slot] = bytes
+        return bytes
     }
 
     private mutating func number() throws(SyntaxFault) -> Token {
@@ -159,7 +178,7 @@ struct Lexer {
         while let byte, byte != quote, byte != ASCII.backslash, byte != ASCII.lineFeed {
             position += 1
         }
-        var bytes: [UInt8] = Array(text[first..<position])
+        var bytes: [UInt8] = sharedBytes(first..<position)
         while let byte, byte != ASCII.lineFeed {
             position += 1
             if byte == quote { return bytes }
