@@ -75,7 +75,9 @@ import Testing
         func walk(_ value: Any, _ path: String) {
             if known.contains(path) { return found.append(path) }
             // Cases store it under its name in release 0.4.0.
-            if path == "clockOffsetMilliseconds" { return found.append("clockOffset") }
+            if path == "member.clockOffsetMilliseconds" {
+                return found.append("member.clockOffset")
+            }
             // It is stored as a part of options.clockJumpLimit.
             if path == "options.isClockJumpLimitExplicit" { return }
             // Only a RaftHost sets it, and the simulator runs none.

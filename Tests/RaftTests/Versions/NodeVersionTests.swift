@@ -53,7 +53,7 @@ import Testing
         let (older, _) = try makeNode(Counter.self)
         let error = await #expect(throws: RaftError.self) { try await older.run() }
         #expect(error?.code == .unsupportedMachineVersion)
-        #expect(error?.message.contains("start this member with the release") == true)
+        #expect(error?.message.contains("start this member with a release") == true)
     }
 
     @Test func `a newer program goes on as the older one did until the version has risen`()
