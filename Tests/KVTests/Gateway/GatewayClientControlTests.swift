@@ -47,11 +47,24 @@ import Testing
         #expect(harness.connect().call("GET k") == "$-1")
     }
 
-    @Test(arguments: [0, 3])
-    func `remove the clients before the caller's next command`(ioThreads: Int) {
+    @Test func `answer only when a blocked client can no longer take an element`() {
+        let harness = GatewayHarness(ioThreads: 3)
+        let clients = (1...7).map { _ in harness.connect() }
+        #expect(clients[6].call("BLPOP q 0") == "")
+        clients[0].ask("CLIENT KILL ID 4", "CLIENT KILL ID 7")
+        var received = ""
+        harness.turn {
+            received += clients[0].received
+            if received == ":1\r\n:1\r\n" { #expect(harness.connectionCount == 5) }
+        }
+        #expect(received == ":1\r\n:1\r\n")
+    }
+
+    @Test(arguments: [0, 3], [false, true])
+    func `remove the clients before the caller's next command`(ioThreads: Int, isBlocked: Bool) {
         let harness = GatewayHarness(ioThreads: ioThreads)
         let clients = (1...4).map { _ in harness.connect() }
-        #expect(clients[3].call("BLPOP q 0") == "")
+        if isBlocked { #expect(clients[3].call("BLPOP q 0") == "") }
         let answer = clients[0].call("CLIENT KILL ID 4", "INFO clients", "RPUSH q e", "LLEN q")
         #expect(answer.hasPrefix(":1|") && answer.hasSuffix("|:1|:1"))
         #expect(answer.contains("connected_clients:3") && clients[3].isClosed)

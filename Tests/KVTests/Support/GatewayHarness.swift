@@ -176,7 +176,8 @@ import KVStateMachine
     var isIdle: Bool { backEnd.isIdle && gateway.frontEnds.allSatisfy(\.isIdle) }
 
     /// Runs event-loop iterations until all threads would sleep.
-    func turn() {
+    /// - Parameter observe: Called after the I/O threads have run, before the back end receives their messages.
+    func turn(observe: () -> Void = {}) {
         let time = MonotonicTime(nanoseconds: now)
         for _ in 0..<10_000 {
             runIOThreads(at: time)
@@ -184,6 +185,7 @@ import KVStateMachine
             answerStatusRequests()
             gateway.flush()
             runIOThreads(at: time)
+            observe()
             let hasWork =
                 gateway.hasWork || gateway.frontEnds.contains(where: \.hasWork)
                 || queues?.wakesSomebody == true || !node.statusRequests.isEmpty

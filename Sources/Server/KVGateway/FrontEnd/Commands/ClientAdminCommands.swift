@@ -73,14 +73,16 @@ enum ClientAdminCommands {
         }
     }
 
-    /// Kills clients without a survey if the filter names only other connections of the caller's front end.
+    /// Kills clients without a survey if the filter names only other, idle connections of the caller's front end.
+    ///
+    /// The back end has to drop a client's waiting requests before the reply, or it could still serve them afterwards.
     /// - Returns: nil if a survey is needed.
     private static func killLocally(
         _ survey: ClientSurvey, _ arguments: RequestArguments, on connection: Connection
     ) -> Step? {
         guard connection.replies.isSettled, let count = survey.filter.requiredIDs?.count,
             let named = connection.context.connections?.candidates(for: survey.filter),
-            named.count == count, !named.contains(where: { $0 === connection })
+            named.count == count, named.allSatisfy({ $0 !== connection && $0.replies.isSettled })
         else { return nil }
         let targets: [Connection] = matches(of: survey, among: named)
         for target in targets { target.kill() }
