@@ -40,6 +40,6 @@ extension Member {
             agreedClockOffsetMilliseconds: core.flatMap {
                 replica?.timekeeper.agreedOffset($0, configuration.options, at: now)
             }, usesLeases: usesLeases, holdsLease: core?.leaseEnd(at: now.monotonic) != nil,
-            retention: retention.status)
+            retention: retention.status, applyBarrier: replica?.containment.gate.barrier)
     }
 }

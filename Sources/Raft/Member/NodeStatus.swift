@@ -100,4 +100,6 @@ public struct NodeStatus: Sendable, Hashable {
     /// The holds that receivers of shipped log entries, such as a standby cluster, have placed on this member's log,
     /// and what the member keeps on disk because of them.
     public var retention: LogRetentionStatus = LogRetentionStatus()
+    /// The first entry that this member must not apply yet, because of a crash or an unsettled decision to skip a command.
+    var applyBarrier: LogIndex?
 }

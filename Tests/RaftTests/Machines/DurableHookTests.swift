@@ -148,6 +148,9 @@ struct DurableHookTests {
         status.commitIndex = status.appliedIndex.next
         var wait = SnapshotWait(replayEnd: status.commitIndex)
         #expect(throws: BackupError.self) { try wait.next(after: status) }
+        // An unsettled decision to skip the command holds the replay in the same way, without a halt.
+        status.halt = nil
+        #expect(throws: BackupError.self) { try wait.next(after: status) }
         try await group.stop()
     }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import RaftSimulation
+import SwiftRaftPlatform
 import Testing
 
 @testable import Raft
@@ -13,7 +14,10 @@ struct MachineDirectoryTests {
         private func local(_ path: String) -> String { String(path.dropFirst("data/".count)) }
 
         func list(_ directory: String) throws -> [String] { try disk.list(local(directory)) }
-        func createFile(_ path: String) throws { disk.close(try disk.open(local(path), .create)) }
+        func createFile(_ path: String) throws {
+            guard disk.visibleImage(local(path)) == nil else { return }
+            disk.close(try disk.open(local(path), .create))
+        }
         func removeFile(_ path: String) throws { try disk.remove(local(path)) }
         func makeDurableDirectory(_ path: String) throws { try disk.createDirectory(local(path)) }
         func syncDirectory(_ path: String) throws { try disk.syncDirectory(local(path)) }
@@ -57,6 +61,36 @@ struct MachineDirectoryTests {
                 #expect(reopened.isComplete != isReplaceable)
             }
         }
+    }
+
+    @Test func `complete files do not become replaceable through a marker that a crash has left`()
+        throws
+    {
+        let volume = try Volume(marker: DurableLocation.marker)
+        try volume.createFile("data/" + DurableLocation.replaceableMarker)
+        #expect(try volume.open().isComplete)
+        try volume.removeFile("data/" + DurableLocation.marker)
+        #expect(try !volume.open().isReplaceable)
+    }
+
+    @Test func `a failed attempt to set files aside leaves no copy, and no warning of one`() throws
+    {
+        let data = try TemporaryDirectory()
+        let (machine, previous) = (data.path + "/machine", data.path + "/machine.previous")
+        for path in [machine, previous] {
+            try Files.makeDurableDirectory(path)
+            try Files.open(path + "/rows", [.write, .create]).close()
+        }
+        // The destination is not empty, so the files are copied, and the last step fails.
+        #expect(throws: SystemError.self) {
+            try POSIXMachineVolume().moveTree(machine, to: previous)
+        }
+        #expect(try Files.list(data.path).sorted() == ["machine", "machine.previous"])
+        #expect(Files.exists(machine + "/rows"))
+
+        let volume = try Volume(marker: DurableLocation.marker)
+        try volume.makeDurableDirectory("data/machine.previous")
+        #expect(try volume.open().previousFiles == nil)
     }
 
     @Test func `a disk error does not pass for missing files`() throws {

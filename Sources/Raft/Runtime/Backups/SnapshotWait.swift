@@ -26,9 +26,12 @@ package struct SnapshotWait {
 
     package mutating func next(after status: NodeStatus) throws(BackupError) -> Step {
         // A durable state machine can take a snapshot only once the replay has reached its files. If the log lacks
-        // those entries, that needs a leader. If the member has halted at one of them, it may need an operator.
+        // those entries, or a decision to skip one of their commands is unsettled, that needs a leader. If the member
+        // has halted at one of them, it may need an operator.
         if wanted == nil, let replayEnd, status.appliedIndex < replayEnd {
-            guard status.commitIndex >= replayEnd, status.halt == nil else {
+            let isHeld: Bool =
+                status.halt != nil || status.applyBarrier.map { $0 <= replayEnd } == true
+            guard status.commitIndex >= replayEnd, !isHeld else {
                 throw .unavailable(.unavailable)
             }
             return .wait

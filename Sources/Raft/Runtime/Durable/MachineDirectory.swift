@@ -23,7 +23,14 @@ final class MachineDirectory {
         } else {
             path = try FileTree.makeTemporary()
         }
-        isComplete = try has(DurableLocation.marker)
+        guard let dataDirectory else { return }
+        let names: [String] = try volume.list(dataDirectory)
+        isComplete = names.contains(DurableLocation.marker)
+        // Both markers can exist after a crash, or after a rollback to release 0.4.0, which ignores the second one. If
+        // it stayed, losing the first one would allow the deletion of files that are in use.
+        if isComplete, names.contains(DurableLocation.replaceableMarker) {
+            try replaceMarker(DurableLocation.replaceableMarker, by: DurableLocation.marker)
+        }
     }
 
     deinit { if dataDirectory == nil { FileTree.discard(path) } }
@@ -31,7 +38,6 @@ final class MachineDirectory {
     /// Whether there are no files, or only files that the library has marked for deletion.
     var isReplaceable: Bool {
         get throws {
-            // Both markers can exist after a crash, or after a rollback to release 0.4.0, which ignores the second one.
             if !isComplete, try has(DurableLocation.replaceableMarker) { return true }
             guard try has(DurableLocation.name) else { return true }
             return try volume.list(path).allSatisfy { $0 == "lost+found" }
@@ -63,7 +69,8 @@ final class MachineDirectory {
     var previousFiles: String? {
         guard let dataDirectory, let names = try? volume.list(dataDirectory) else { return nil }
         let kept: [String] = DurableLocation.previousNames.filter(names.contains)
-        return kept.isEmpty ? nil : kept.map { "\(dataDirectory)/\($0)" }.joined(separator: ", ")
+            .map { "\(dataDirectory)/\($0)" }.filter { (try? volume.list($0).isEmpty) != true }
+        return kept.isEmpty ? nil : kept.joined(separator: ", ")
     }
 
     /// Keeps the files in another directory. The state machine must be closed.

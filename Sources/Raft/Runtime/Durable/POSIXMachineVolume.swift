@@ -25,6 +25,8 @@ struct POSIXMachineVolume: MachineVolume {
         {
             // An interrupted copy must not pass for a whole one. The original is still there, so it can be redone.
             let partial: String = destination + ".partial"
+            // After a failure, the copy would keep the log's disk full.
+            defer { FileTree.discard(partial) }
             try Files.makeDurableDirectory(partial)
             try FileTree.empty(partial)
             try FileTree.copy(directory, to: partial)
