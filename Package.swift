@@ -9,6 +9,9 @@ let isCI = Context.environment["SWIFT_RAFT_CI"] == "1"
 /// Set it to see variables in a debugger. Otherwise a build has only the line tables for backtraces and profiles.
 let hasFullDebugInfo = Context.environment["SWIFT_RAFT_DEBUG_INFO"] == "1"
 
+/// Set it to build the portable back end of the platform layer on Linux. Other systems always get that one.
+let isPortable = Context.environment["SWIFT_RAFT_PORTABLE"] == "1"
+
 #if compiler(<6.4)
     /// Options that shorten debug builds. They are internal to the compiler, so only a tested version gets them.
     let fastDebugBuild: [String] =
@@ -84,14 +87,24 @@ func suite(_ name: String, uses dependencies: [Target.Dependency], exclude: [Str
 
 /// Operating system, formats and arithmetic. They know nothing of Raft or the store.
 let base: [Target] = [
+    .systemLibrary(name: "CSwiftRaftPOSIX", path: "Sources/Base/Platform/CPOSIX"),
     .systemLibrary(name: "CSwiftRaftLinux", path: "Sources/Base/Platform/CLinux"),
     .systemLibrary(name: "CSwiftRaftChecksum", path: "Sources/Base/C/Checksum"),
-    // Separate, because its POSIX headers must not become visible in the framework.
-    .systemLibrary(name: "CSwiftRaftPages", path: "Sources/Base/C/Pages"),
+    // Separate, because deterministic code may use it.
+    .target(
+        name: "CSwiftRaftPages", path: "Sources/Base/Platform/CPages",
+        cSettings: isPortable ? [] : [.define("LINUX_BACK_END", .when(platforms: [.linux]))]),
     .systemLibrary(name: "CSwiftRaftBitmaps", path: "Sources/Base/C/Bitmaps"),
+    // The dependencies do not follow the back end, because they are part of the flags of every module above.
     module(
-        "SwiftRaftPlatform", in: "Base/Platform", uses: ["CSwiftRaftLinux"], common + unchecked,
-        exclude: ["CLinux"]),
+        "SwiftRaftPlatform", in: "Base/Platform",
+        uses: [
+            "CSwiftRaftPOSIX",
+            .target(name: "CSwiftRaftLinux", condition: .when(platforms: [.linux])),
+        ],
+        common + unchecked
+            + (isPortable ? [] : [.define("LINUX_BACK_END", .when(platforms: [.linux]))]),
+        exclude: ["CLinux", "CPOSIX", "CPages"]),
     module("SwiftRaftNumerics", in: "Base/Numerics"),
     module("SwiftRaftJSON", in: "Base/JSON"),
     module("SwiftRaftSupport", in: "Base/Support", uses: ["SwiftRaftJSON"]),
@@ -286,6 +299,8 @@ let tests: [Target] = [
 
 let package = Package(
     name: "swift-raft",
+    // `InlineArray` and the `span` of an array need this version. The setting does not affect Linux.
+    platforms: [.macOS(.v26)],
     products: [
         .library(name: "Raft", targets: ["Raft"]),
         .library(name: "RaftTransport", targets: ["RaftTransport"]),

@@ -81,7 +81,7 @@ def compile_with_library(program, *sources, flags=()):
     built = Path(binary("raftsim")).parent
     modules = ("SwiftRaftPlatform", "SwiftRaftJSON", "SwiftRaftSupport", "Raft", "RaftTransport", "RaftSimulation")
     headers = [f"-fmodule-map-file={environment.REPOSITORY}/Sources/{path}/module.modulemap"
-               for path in ("Base/C/Checksum", "Base/Platform/CLinux")]
+               for path in ("Base/C/Checksum", "Base/Platform/CPOSIX", "Base/Platform/CLinux")]
     done = subprocess.run(
         ["swiftc", "-swift-version", "6", "-I", built / "Modules", *flags, *sources,
          *(path for module in modules for path in module_objects(built / f"{module}.build")),
