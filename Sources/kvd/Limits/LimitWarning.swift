@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Raft
+import SwiftRaftPlatform
 
 /// A setting that does not fit the cgroup limits of the process.
 enum LimitWarning: Equatable {

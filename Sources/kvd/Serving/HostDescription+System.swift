@@ -8,14 +8,8 @@ extension HostDescription {
     /// Describes the real machine and process.
     init(_ options: ServerOptions, _ ports: ClientPorts) {
         self.init()
-        #if arch(arm64)
-            let architecture: String = "aarch64"
-        #else
-            let architecture: String = "x86_64"
-        #endif
-        let release: String = ProcFile.text(of: "/proc/sys/kernel/osrelease")
-        system = "Linux \(release.filter { !$0.isNewline }) \(architecture)"
-        memoryBytes = ProcFile.bytes(of: "MemTotal:", in: "/proc/meminfo")
+        system = HostSystem.description
+        memoryBytes = HostSystem.memoryBytes ?? 0
         executable = (try? Process.executablePath) ?? ""
         configFile = options.configFile ?? ""
         let client: SocketAddress = ports.client.address

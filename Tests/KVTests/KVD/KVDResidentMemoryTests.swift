@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Raft
+import SwiftRaftPlatform
 import Testing
 
 @testable import KVControl

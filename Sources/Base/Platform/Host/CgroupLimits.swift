@@ -1,39 +1,43 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import SwiftRaftPlatform
-
 /// The memory and CPU limits that cgroups (v1 or v2) put on this process.
 ///
 /// A cgroup is also bound by the limits of its ancestors, so the lowest visible limit counts.
-struct CgroupLimits: Equatable {
+package struct CgroupLimits: Equatable, Sendable {
     /// The CPU time that a cgroup may use in each period before the kernel pauses it.
-    struct CPUQuota: Equatable {
-        var microseconds: Int
-        var periodMicroseconds: Int
+    package struct CPUQuota: Equatable, Sendable {
+        package var microseconds: Int
+        package var periodMicroseconds: Int
 
-        var cores: Double { Double(microseconds) / Double(periodMicroseconds) }
+        package var cores: Double { Double(microseconds) / Double(periodMicroseconds) }
+
+        package init(microseconds: Int, periodMicroseconds: Int) {
+            self.microseconds = microseconds
+            self.periodMicroseconds = periodMicroseconds
+        }
     }
 
     /// Nil if memory is not limited.
-    var memoryBytes: Int?
+    package var memoryBytes: Int?
     /// Nil if CPU time is not limited.
-    var cpu: CPUQuota?
+    package var cpu: CPUQuota?
 
     /// Version 1 reports "no limit" as a number close to `Int.max`.
     private static let unlimitedBytes = 1 << 60
 
-    /// The limits of this process. A file that cannot be read means no limit.
-    static func ofProcess() -> CgroupLimits {
-        CgroupLimits { path in
-            (try? Files.readAll(path, limit: 16 << 20)).map { String(decoding: $0, as: UTF8.self) }
-        }
+    package init(memoryBytes: Int? = nil, cpu: CPUQuota? = nil) {
+        self.memoryBytes = memoryBytes
+        self.cpu = cpu
     }
+
+    /// The limits of this process. A file that cannot be read means no limit, so the portable back end finds none.
+    package static func ofProcess() -> CgroupLimits { CgroupLimits(reading: KernelFile.text) }
 }
 
 extension CgroupLimits {
     /// Finds the limits through `/proc/self` and the cgroup file systems.
     /// - Parameter read: Returns the text of a file, or nil if it cannot be read.
-    init(reading read: (String) -> String?) {
+    package init(reading read: (String) -> String?) {
         let layout = CgroupLayout(
             memberships: read("/proc/self/cgroup") ?? "", mounts: read("/proc/self/mountinfo") ?? ""
         )
