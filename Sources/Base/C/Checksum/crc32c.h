@@ -9,18 +9,20 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "arm_features.h"
+
 #if defined(__x86_64__)
 #define CCHECKSUM_TARGET __attribute__((target("sse4.2")))
 #define CCHECKSUM_STEP8(crc, word) ((uint32_t)__builtin_ia32_crc32di((crc), (word)))
 #define CCHECKSUM_STEP1(crc, byte) (__builtin_ia32_crc32qi((crc), (byte)))
 /// Whether this processor has the instruction.
 static inline _Bool cchecksum_has_crc32c(void) { return __builtin_cpu_supports("sse4.2"); }
-#elif defined(__aarch64__) && defined(__ARM_FEATURE_CRC32)
-#define CCHECKSUM_TARGET
+#elif defined(__aarch64__)
+#define CCHECKSUM_TARGET __attribute__((target("crc")))
 #define CCHECKSUM_STEP8(crc, word) (__builtin_arm_crc32cd((crc), (word)))
 #define CCHECKSUM_STEP1(crc, byte) (__builtin_arm_crc32cb((crc), (byte)))
 /// Whether this processor has the instruction.
-static inline _Bool cchecksum_has_crc32c(void) { return 1; }
+static inline _Bool cchecksum_has_crc32c(void) { return cchecksum_arm_has_crc32c(); }
 #else
 /// Whether this processor has the instruction.
 static inline _Bool cchecksum_has_crc32c(void) { return 0; }

@@ -9,6 +9,8 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "arm_features.h"
+
 static const uint32_t cchecksum_sha256_constants[64] = {
     0x428a2f98, 0x71374491, 0xb5c0fbcf, 0xe9b5dba5, 0x3956c25b, 0x59f111f1, 0x923f82a4, 0xab1c5ed5,
     0xd807aa98, 0x12835b01, 0x243185be, 0x550c7dc3, 0x72be5d74, 0x80deb1fe, 0x9bdc06a7, 0xc19bf174,
@@ -20,10 +22,11 @@ static const uint32_t cchecksum_sha256_constants[64] = {
     0x748f82ee, 0x78a5636f, 0x84c87814, 0x8cc70208, 0x90befffa, 0xa4506ceb, 0xbef9a3f7, 0xc67178f2,
 };
 
+typedef uint32_t cchecksum_words __attribute__((vector_size(16)));
+
 #if defined(__x86_64__)
 #include <cpuid.h>
 
-typedef uint32_t cchecksum_words __attribute__((vector_size(16)));
 typedef int32_t cchecksum_lanes __attribute__((vector_size(16)));
 typedef uint8_t cchecksum_octets __attribute__((vector_size(16)));
 
@@ -72,6 +75,42 @@ __attribute__((target("sha,sse4.1"))) static inline void cchecksum_sha256_fast(
     const uint32_t after[8] = {
         abef[3], abef[2], cdgh[3], cdgh[2], abef[1], abef[0], cdgh[1], cdgh[0]};
     memcpy(state, after, 32);
+}
+#elif defined(__aarch64__)
+/// Whether this processor has the instructions.
+static inline _Bool cchecksum_has_sha256(void) { return cchecksum_arm_has_sha256(); }
+
+// This uses inline assembly, because <arm_neon.h> would add thousands of functions to every module that imports this one.
+__attribute__((target("sha2"))) static inline void cchecksum_sha256_fast(
+    uint32_t state[_Nonnull 8], const uint8_t *_Nonnull at, size_t blocks) {
+    cchecksum_words abcd, efgh;
+    memcpy(&abcd, state, 16);
+    memcpy(&efgh, state + 4, 16);
+    for (; blocks > 0; blocks--, at += 64) {
+        const cchecksum_words abcd_before = abcd, efgh_before = efgh;
+        // Each step makes four rounds. `w` holds the last 16 words of the message schedule.
+        cchecksum_words w[4], k;
+#pragma clang loop unroll(full)
+        for (int i = 0; i < 16; i++) {
+            if (i < 4) {
+                memcpy(&w[i], at + 16 * i, 16);
+                __asm__("rev32 %0.16b, %0.16b" : "+w"(w[i]));
+            } else {
+                __asm__("sha256su0 %0.4s, %1.4s" : "+w"(w[i & 3]) : "w"(w[(i + 1) & 3]));
+                __asm__("sha256su1 %0.4s, %1.4s, %2.4s"
+                        : "+w"(w[i & 3]) : "w"(w[(i + 2) & 3]), "w"(w[(i + 3) & 3]));
+            }
+            memcpy(&k, cchecksum_sha256_constants + 4 * i, 16);
+            k += w[i & 3];
+            const cchecksum_words previous = abcd;
+            __asm__("sha256h %q0, %q1, %2.4s" : "+w"(abcd) : "w"(efgh), "w"(k));
+            __asm__("sha256h2 %q0, %q1, %2.4s" : "+w"(efgh) : "w"(previous), "w"(k));
+        }
+        abcd += abcd_before;
+        efgh += efgh_before;
+    }
+    memcpy(state, &abcd, 16);
+    memcpy(state + 4, &efgh, 16);
 }
 #else
 /// Whether this processor has the instructions.
