@@ -1,8 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Glibc
 import Raft
 import RaftTransport
+
+#if canImport(Glibc)
+    import Glibc
+#else
+    import Darwin
+#endif
 
 // Prints the calls per second of three members in one process, and the CPU time of one call in microseconds.
 // Arguments: empty|codable|read, the number of callers, and the milliseconds to run.
@@ -55,7 +60,7 @@ func measure<Machine: Counting>(
     for node in nodes { try await node.ready() }
     let id: MemberID? = await nodes[0].status().leader
     guard let leader = nodes.first(where: { $0.member == id }) else { exit(1) }
-    let (start, cpu): (ContinuousClock.Instant, Int) = (.now, clock())
+    let (start, cpu): (ContinuousClock.Instant, clock_t) = (.now, clock())
     let end: ContinuousClock.Instant = start + .milliseconds(numbers[1])
     let total: Int = try await withThrowingTaskGroup { tasks in
         for _ in 0..<numbers[0] {

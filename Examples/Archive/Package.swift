@@ -8,6 +8,7 @@ let simulation = Target.Dependency.product(name: "RaftSimulation", package: "swi
 
 let package = Package(
     name: "Archive",
+    platforms: [.macOS(.v26)],
     products: [.library(name: "Archive", targets: ["Archive"])],
     dependencies: [.package(name: "swift-raft", path: "../..")],
     targets: [

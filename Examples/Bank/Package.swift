@@ -8,6 +8,7 @@ let simulation = Target.Dependency.product(name: "RaftSimulation", package: "swi
 
 let package = Package(
     name: "Bank",
+    platforms: [.macOS(.v26)],
     products: [.library(name: "Bank", targets: ["Bank"])],
     dependencies: [.package(name: "swift-raft", path: "../..")],
     targets: [

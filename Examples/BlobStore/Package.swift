@@ -8,6 +8,7 @@ let simulation = Target.Dependency.product(name: "RaftSimulation", package: "swi
 
 let package = Package(
     name: "BlobStore",
+    platforms: [.macOS(.v26)],
     products: [.library(name: "BlobStore", targets: ["BlobStore"])],
     dependencies: [.package(name: "swift-raft", path: "../..")],
     targets: [

@@ -8,6 +8,7 @@ let simulation = Target.Dependency.product(name: "RaftSimulation", package: "swi
 
 let package = Package(
     name: "JobQueue",
+    platforms: [.macOS(.v26)],
     products: [.library(name: "JobQueue", targets: ["JobQueue"])],
     dependencies: [.package(name: "swift-raft", path: "../..")],
     targets: [

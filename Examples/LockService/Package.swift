@@ -8,6 +8,7 @@ let simulation = Target.Dependency.product(name: "RaftSimulation", package: "swi
 
 let package = Package(
     name: "LockService",
+    platforms: [.macOS(.v26)],
     products: [.library(name: "LockService", targets: ["LockService"])],
     dependencies: [.package(name: "swift-raft", path: "../..")],
     targets: [

@@ -6,7 +6,9 @@ import PackageDescription
 let raft = ["Raft", "RaftTransport"].map { Target.Dependency.product(name: $0, package: "raft") }
 
 let package = Package(
-    name: "ReplicatedSQLite", dependencies: [.package(name: "raft", path: "../..")],
+    name: "ReplicatedSQLite",
+    platforms: [.macOS(.v26)],
+    dependencies: [.package(name: "raft", path: "../..")],
     targets: [
         .systemLibrary(name: "CSQLite", providers: [.apt(["libsqlite3-dev"])]),
         .executableTarget(name: "rsqlite", dependencies: raft + ["CSQLite"]),

@@ -8,6 +8,7 @@ let transport = Target.Dependency.product(name: "RaftTransport", package: "swift
 
 let package = Package(
     name: "Scheduler",
+    platforms: [.macOS(.v26)],
     dependencies: [.package(name: "swift-raft", path: "../..")],
     targets: [
         .executableTarget(name: "scheduler", dependencies: [raft, transport], path: "Sources")

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
-import FoundationNetworking
 import Raft
 import RaftTransport
+
+#if canImport(FoundationNetworking)
+    import FoundationNetworking
+#endif
 
 /// Runs a member until its task is cancelled. The same options also restart the member.
 func runMember(_ options: Options, joining: Bool) async throws {

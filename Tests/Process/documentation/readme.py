@@ -56,6 +56,16 @@ def check_examples(folder):
     run_example("readme-examples", folder, r"seed=7 .*trace_hash")
 
 
+def check_platforms():
+    """Every example of a manifest has the deployment target of the package. Otherwise it does not build on macOS."""
+    root = environment.REPOSITORY
+    line = re.search(r"platforms: \[\.macOS.*", (root / "Package.swift").read_text())[0]
+    for pattern in ("README.md", "docs/**/*.md", "Sources/**/*.md", "Examples/*/Package.swift"):
+        for path in root.glob(pattern):
+            text = path.read_text()
+            expect(text.count("= Package(") == text.count(line), f"a manifest in {path} lacks {line}")
+
+
 def setup_scripts(article):
     """The shell blocks that create an article's secrets and certificates. They build on those of Security.md."""
     blocks = re.findall(r"^```sh\n(.*?)^```", article.read_text(), re.DOTALL | re.MULTILINE)
@@ -267,6 +277,7 @@ def check_early_end(folder):
 def body(_):
     folder = Path(tempfile.mkdtemp(prefix="kvd-readme-"))
     try:
+        check_platforms()
         check_examples(folder)
         check_articles(folder)
         check_signals(folder)

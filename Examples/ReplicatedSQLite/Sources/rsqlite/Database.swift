@@ -57,6 +57,8 @@ final class Database: ReadViewStateMachine {
         // The Raft log is synced, so a transaction only has to be atomic.
         try connection.run("PRAGMA journal_mode=WAL")
         try connection.run("PRAGMA synchronous=NORMAL")
+        // On macOS, a sync otherwise stops at the drive's cache.
+        try connection.run("PRAGMA fullfsync=ON")
         try connection.run(
             "CREATE TABLE IF NOT EXISTS raft_metadata (key INTEGER PRIMARY KEY, value)")
     }
