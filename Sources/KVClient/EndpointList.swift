@@ -80,7 +80,9 @@ package struct EndpointList: Sendable, Equatable {
         }
         if let path = SocketAddress.path(ofEndpoint: entry) {
             guard let address = SocketAddress(path: path), !path.contains("?") else {
-                throw invalid("expected unix:PATH, with at most 107 bytes and no options")
+                throw invalid(
+                    "expected unix:PATH, with at most \(SocketAddress.maximumPathBytes) bytes and no options"
+                )
             }
             addresses.append(address.description)
             return nil
@@ -143,7 +145,8 @@ package struct EndpointList: Sendable, Equatable {
         return true
     }
 
-    private static func percentDecoded(_ text: Substring) -> [UInt8]? {
+    /// Returns nil if the text has an invalid escape.
+    package static func percentDecoded(_ text: Substring) -> [UInt8]? {
         var bytes: [UInt8] = []
         var rest = Array(text.utf8)[...]
         while let byte = rest.popFirst() {

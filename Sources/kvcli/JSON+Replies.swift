@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import FoundationEssentials
 import RESP
 import SwiftRaftJSON
+import SwiftRaftSupport
 
 extension JSON {
     /// The value as kvcli prints it: on one line, and safe to show in a terminal.
@@ -31,6 +31,6 @@ extension JSON {
     static func bytes(_ bytes: [UInt8]?) -> JSON {
         guard let bytes else { return .null }
         if let text = String(validating: bytes, as: UTF8.self) { return .string(text) }
-        return ["base64": .string(Data(bytes).base64EncodedString())]
+        return ["base64": .string(Base64.encode(bytes))]
     }
 }

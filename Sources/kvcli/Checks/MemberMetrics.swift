@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import FoundationEssentials
 import SwiftRaftPlatform
+import SwiftRaftSupport
 
 /// What a member tells at its HTTP port.
 enum MemberWeb {
@@ -49,7 +49,7 @@ enum MemberWeb {
         defer { socket.close() }
         let secret = arguments.password.map { password in
             let pair = Array("\(arguments.user):".utf8) + password
-            return "Authorization: Basic \(Data(pair).base64EncodedString())\r\n"
+            return "Authorization: Basic \(Base64.encode(pair))\r\n"
         }
         let request =
             "GET \(path) HTTP/1.1\r\nHost: \(address)\r\nConnection: close\r\n\(secret ?? "")\r\n"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import FoundationEssentials
 import SwiftRaftPlatform
 import SwiftRaftTransfer
 
@@ -80,9 +79,7 @@ struct ImportCommand: Equatable {
     }
 
     private func server(at text: String) throws -> ServerLink.Server {
-        guard let url = URLComponents(string: text), ["redis", "rediss"].contains(url.scheme),
-            let host = url.host, !host.isEmpty, url.path.count < 2, url.query == nil
-        else {
+        guard let url = SourceURL(text) else {
             throw Arguments.usage(
                 "invalid source: expected redis[s]://[USER:PASSWORD@]HOST[:PORT] with no database, because all databases are imported"
             )
@@ -91,9 +88,9 @@ struct ImportCommand: Equatable {
             certificate: values["--source-cert"], key: values["--source-key"],
             authorities: values["--source-cacert"])
         return ServerLink.Server(
-            place: "\(host):\(url.port ?? 6379)",
-            tls: url.scheme == "rediss" || files != TLSFiles() ? try TLSContext(files) : nil,
-            user: url.user.flatMap { $0.isEmpty ? nil : $0 } ?? "default",
-            password: (url.password ?? Process.environment["KVCLI_SOURCE_PASSWORD"])?.word)
+            place: url.address,
+            tls: url.usesTLS || files != TLSFiles() ? try TLSContext(files) : nil,
+            user: url.user,
+            password: url.password ?? Process.environment["KVCLI_SOURCE_PASSWORD"]?.word)
     }
 }
