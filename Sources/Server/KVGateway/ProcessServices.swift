@@ -13,9 +13,10 @@ package struct ProcessServices: Sendable {
         let process: Time
         /// That of the child processes that have ended.
         let children: Time
-        let callingThread: Time
+        /// Nil if the system does not report it.
+        let callingThread: Time?
 
-        package init(process: Time, children: Time, callingThread: Time) {
+        package init(process: Time, children: Time, callingThread: Time?) {
             self.children = children
             self.process = process
             self.callingThread = callingThread
@@ -54,6 +55,8 @@ package struct PeerTraffic: Sendable {
 package struct HostDescription: Sendable {
     /// The name, release and architecture of the kernel.
     package var system: String = ""
+    /// The system interface with which event loops wait.
+    package var multiplexingAPI: String = "none"
     /// The physical memory of the machine.
     package var memoryBytes: Int = 0
     package var executable: String = ""

@@ -9,6 +9,7 @@ extension HostDescription {
     init(_ options: ServerOptions, _ ports: ClientPorts) {
         self.init()
         system = HostSystem.description
+        multiplexingAPI = HostSystem.multiplexingAPI
         memoryBytes = HostSystem.memoryBytes ?? 0
         executable = (try? Process.executablePath) ?? ""
         configFile = options.configFile ?? ""

@@ -14,7 +14,7 @@ extension ProcessServices {
         services.usage = {
             Usage(
                 process: time(of: .process), children: time(of: .children),
-                callingThread: time(of: .callingThread))
+                callingThread: HostSystem.dividesThreadTime ? time(of: .callingThread) : nil)
         }
         services.peakResidentBytes = { ProcessMemory.peakResidentBytes }
         return services

@@ -60,6 +60,21 @@ import Testing
         #expect(run.status == .exited(0))
     }
 
+    @Test func `INFO describes the system that it runs on`() async throws {
+        let run = try await LoneMember.run { member in
+            let client = try connected(to: member.client)
+            try member.send("INFO server memory cpu\r\nQUIT\r\n", over: client)
+            let info = try text(from: client) { _ in false }
+            let memory = try #require(HostSystem.memoryBytes)
+            #expect(HostSystem.description.split(separator: " ").count == 3)
+            #expect(info.contains("os:\(HostSystem.description)\r\n"))
+            #expect(info.contains("multiplexing_api:\(HostSystem.multiplexingAPI)\r\n"))
+            #expect(info.contains("total_system_memory:\(memory)\r\n"))
+            #expect(info.contains("used_cpu_sys_main_thread:") == HostSystem.dividesThreadTime)
+        }
+        #expect(run.status == .exited(0))
+    }
+
     @Test func `SIGHUP has it go by its file as that is now`() async throws {
         let path = "/tmp/kvd-test-\(Process.processID)-\(SystemRandom.uint64()).conf"
         try Files.open(path, [.create, .write]).close()
@@ -207,7 +222,9 @@ import Testing
         }
     }
 
-    @Test func `clients and members are accepted again when there are descriptors again`()
+    /// It needs `prlimit`, and sets a limit below the number of descriptors that `poll` would wait for.
+    @Test(.enabled(if: HostSystem.multiplexingAPI == "epoll", "it needs the Linux back end"))
+    func `clients and members are accepted again when there are descriptors again`()
         async throws
     {
         let run = try await LoneMember.run { member in

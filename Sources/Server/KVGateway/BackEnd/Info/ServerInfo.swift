@@ -22,7 +22,8 @@ struct ServerInfo {
         lines.add("os", process.host.system)
         lines.add([
             ("arch_bits", "64"), ("monotonic_clock", "POSIX clock_gettime"),
-            ("multiplexing_api", "epoll"), ("atomicvar_api", "swift-synchronization"),
+            ("multiplexing_api", process.host.multiplexingAPI),
+            ("atomicvar_api", "swift-synchronization"),
         ])
         lines.add("process_id", process.id)
         lines.add("process_supervised", "no")
@@ -48,13 +49,16 @@ struct ServerInfo {
     /// The main thread is the one that applies commands.
     var cpuFields: InfoLines.Fields {
         guard let usage = member.options.process.services.usage?() else { return [] }
-        return [
+        var times: [(String, UInt64)] = [
             ("used_cpu_sys", usage.process.system), ("used_cpu_user", usage.process.user),
             ("used_cpu_sys_children", usage.children.system),
             ("used_cpu_user_children", usage.children.user),
-            ("used_cpu_sys_main_thread", usage.callingThread.system),
-            ("used_cpu_user_main_thread", usage.callingThread.user),
-        ].map { ($0, decimal($1, over: 1_000_000, places: 6)) }
+        ]
+        if let thread = usage.callingThread {
+            times.append(("used_cpu_sys_main_thread", thread.system))
+            times.append(("used_cpu_user_main_thread", thread.user))
+        }
+        return times.map { ($0, decimal($1, over: 1_000_000, places: 6)) }
     }
 
     /// A path can contain line breaks.
