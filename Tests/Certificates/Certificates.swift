@@ -26,10 +26,11 @@ public struct Certificates: Sendable {
             authority ca && authority other && certificate ca server 365 && certificate ca client 365 &&
             certificate ca revoked 365 && certificate other foreign 365 &&
             openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=expired \
-                -addext subjectAltName=IP:127.0.0.1 -keyout expired.key -out expired.csr &&
-            openssl x509 -req -in expired.csr -CA ca.crt -CAkey ca.key -days -1 \
-                -copy_extensions copyall -out expired.crt &&
+                -keyout expired.key -out expired.csr && echo subjectAltName=IP:127.0.0.1 > expired.ext &&
             mkdir demoCA && touch demoCA/index.txt && echo 01 > demoCA/crlnumber &&
+            openssl ca -cert ca.crt -keyfile ca.key -md sha256 -batch -notext -policy policy_anything \
+                -rand_serial -outdir demoCA -startdate 20200101000000Z -enddate 20200102000000Z \
+                -extfile expired.ext -in expired.csr -out expired.crt &&
             openssl ca -cert ca.crt -keyfile ca.key -md sha256 -revoke revoked.crt &&
             openssl ca -cert ca.crt -keyfile ca.key -md sha256 -gencrl -crldays 30 -out revoked.pem
             """)

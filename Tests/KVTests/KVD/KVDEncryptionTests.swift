@@ -6,7 +6,7 @@ import SwiftRaftPlatform
 import Testing
 
 /// Members and clients that encrypt, as their users start them.
-@Suite(.serialized, .timeLimit(.minutes(1))) struct `kvd with TLS` {
+@Suite(.needsOpenSSL, .serialized, .timeLimit(.minutes(1))) struct `kvd with TLS` {
     private func run(
         _ flags: [String] = [],
         _ body: @escaping @Sendable (LoneMember, Certificates) throws -> Void

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import SwiftRaftPlatform
 import Testing
 
@@ -75,9 +76,9 @@ struct LoneMember {
     }
 }
 
-/// A directory that is not there yet; in memory, as a disk that others keep busy would have members time out.
+/// A directory that does not exist yet.
 struct TemporaryDirectory {
-    let path = "/dev/shm/kvd-test-\(Process.processID)-\(SystemRandom.uint64())"
+    let path = temporaryPath("kvd-test")
 
     /// Removes it with all that is in it.
     func remove() { Self.remove(path) }

@@ -48,11 +48,14 @@ struct ProgramRun: Sendable {
         _ program: String, _ arguments: [String], _ environment: [String: String] = [:],
         _ input: String? = nil
     ) throws -> ChildProcess {
-        let test = try Process.executablePath
-        let path = test.hasSuffix(".xctest") ? test : CommandLine.arguments[0]
-        let executable =
-            path.split(separator: "/", omittingEmptySubsequences: false).dropLast()
-            .joined(separator: "/") + "/\(program)"
+        // On macOS, a helper program loads the tests from a file inside the `.xctest` bundle.
+        let paths: [String] = [try Process.executablePath] + CommandLine.arguments
+        let tests: String = paths.first { $0.contains(".xctest") } ?? CommandLine.arguments[0]
+        let folders: ArraySlice<Substring> = tests.split(
+            separator: "/", omittingEmptySubsequences: false
+        )
+        .dropLast().prefix { !$0.hasSuffix(".xctest") }
+        let executable: String = folders.joined(separator: "/") + "/\(program)"
         guard let input else {
             return try Process.spawn(
                 executable, arguments: arguments, environment: environment,

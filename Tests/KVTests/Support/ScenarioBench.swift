@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import FoundationEssentials
+import Fuzzing
 import Raft
 
 @testable import KVStateMachine
@@ -13,7 +13,7 @@ final class ScenarioBench {
         /// How many bytes most of their names are padded with.
         var padding = 0
 
-        static let factor = ProcessInfo.processInfo.environment["KVD_LONG_TESTS"] == "1" ? 3 : 1
+        static let factor = testSize(quick: 1, full: 3)
     }
 
     static let script = "return redis.pcall(unpack(ARGV))"

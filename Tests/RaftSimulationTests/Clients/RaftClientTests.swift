@@ -86,7 +86,7 @@ import Testing
         }
     }
 
-    @Test func `both ends verify certificates`() async throws {
+    @Test(.needsOpenSSL) func `both ends verify certificates`() async throws {
         @Sendable func files(
             _ name: String?, in directory: String, trusting authority: String = "ca"
         ) -> TLSOptions {

@@ -6,7 +6,7 @@ import RaftTransport
 import SwiftRaftPlatform
 import Testing
 
-@Suite(.serialized, .timeLimit(.minutes(1))) struct `The TCP transport with TLS` {
+@Suite(.needsOpenSSL, .serialized, .timeLimit(.minutes(1))) struct `The TCP transport with TLS` {
     /// Two members who try to connect to each other.
     private func pair(
         _ body: @escaping @Sendable (Certificates) throws -> (TLSCredentials?, TLSCredentials?)

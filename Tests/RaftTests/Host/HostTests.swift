@@ -258,16 +258,3 @@ import Testing
         expectError("the host has stopped") { try makeNode(["1"]) }
     }
 }
-
-/// The distinct threads that have called ``addCurrent()``.
-private final class ThreadSet: Sendable {
-    private let ids = Locked<Set<[UInt8]>>([])
-
-    var count: Int { ids.withLock { $0.count } }
-
-    func addCurrent() {
-        guard let status = try? Files.readAll("/proc/thread-self/stat", limit: 4096) else { return }
-        let id = Array(status.prefix { $0 != UInt8(ascii: " ") })
-        ids.withLock { _ = $0.insert(id) }
-    }
-}

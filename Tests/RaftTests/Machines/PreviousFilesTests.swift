@@ -1,10 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Fuzzing
-import Glibc
 import Raft
 import SwiftRaftPlatform
 import Testing
+
+#if canImport(Glibc)
+    import Glibc
+#else
+    import Darwin
+#endif
 
 /// A member sets aside the files that it has to replace but could not compare with its log.
 @Suite(.timeLimit(.minutes(2)))

@@ -1,11 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Fuzzing
-import Glibc
 import Raft
 import RaftSimulation
 import SwiftRaftPlatform
 import Testing
+
+#if canImport(Glibc)
+    import Glibc
+#else
+    import Darwin
+#endif
 
 @Suite struct FileSystemTests {
     @Test func `a directory is free once it is unlocked, even while a child process starts`() throws
@@ -14,10 +19,9 @@ import Testing
         let files = POSIXFileSystem(directory: directory.path)
         try files.lock("LOCK")
         // A child process has such copies between its creation and its `exec`.
-        let inherited = try Files.list("/proc/self/fd").compactMap { Int32($0) }.filter {
-            var target = [UInt8](repeating: 0, count: 256)
-            return readlink("/proc/self/fd/\($0)", &target, target.count) > 0
-                && target.starts(with: directory.path.utf8)
+        let locked = [directory.path, directory.path + "/LOCK"]
+        let inherited = try Files.list("/dev/fd").compactMap { Int32($0) }.filter { number in
+            locked.contains { Files.isNamed(FileDescriptor(rawValue: number), $0) }
         }.map { fcntl($0, F_DUPFD_CLOEXEC, 0) }
         defer { for copy in inherited { close(copy) } }
         #expect(inherited.count == 2)

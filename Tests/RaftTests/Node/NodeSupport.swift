@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import RaftTransport
 import SwiftRaftPlatform
@@ -21,13 +22,12 @@ struct Counter: StateMachine {
     }
 }
 
-/// A directory that goes with the value; in memory, as a disk that others keep busy would have members time out.
+/// A directory that is removed when the value is released.
 final class TemporaryDirectory: Sendable {
     let path: String
 
     init() throws {
-        let random = String(SystemRandom.uint64(), radix: 36)
-        path = "/dev/shm/raft-node-test-\(random)"
+        path = temporaryPath("raft-node-test")
         try Files.makeDirectory(path)
     }
 

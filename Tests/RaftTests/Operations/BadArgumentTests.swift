@@ -1,10 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Glibc
 import Raft
 import RaftTransport
 import SwiftRaftPlatform
 import Testing
+
+#if canImport(Glibc)
+    import Glibc
+#else
+    import Darwin
+#endif
 
 @Suite(.timeLimit(.minutes(1))) struct BadArgumentTests {
     @Test func `a state machine that declares version 0 gets no node`() async {

@@ -127,7 +127,9 @@ import Testing
         }
     }
 
-    @Test func `TLS files are checked when they are loaded and reloaded`() async throws {
+    @Test(.needsOpenSSL) func `TLS files are checked when they are loaded and reloaded`()
+        async throws
+    {
         let certificates = try Certificates(in: cluster.directory.path)
         var tls = TLSOptions(authorityFile: cluster.path("ca.crt"))
         await expectInvalid("needs a certificate") { try TCPTransport(listen: address, tls: tls) }

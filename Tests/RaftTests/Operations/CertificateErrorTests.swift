@@ -6,7 +6,7 @@ import RaftTransport
 import SwiftRaftPlatform
 import Testing
 
-@Suite(.serialized, .timeLimit(.minutes(1))) struct CertificateErrorTests {
+@Suite(.needsOpenSSL, .serialized, .timeLimit(.minutes(1))) struct CertificateErrorTests {
     private var cluster: LoopbackCluster
     private let certificates: Certificates
 

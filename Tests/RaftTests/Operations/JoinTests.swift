@@ -10,7 +10,7 @@ import Testing
 @Suite(.serialized, .timeLimit(.minutes(1))) struct JoinTests {
     private let address = LoopbackCluster.freeAddress()
 
-    @Test(.slow, arguments: [false, true])
+    @Test(.slow, arguments: Certificates.areAvailable ? [false, true] : [false])
     func `a process joins through a follower, votes, and restarts with the same call`(
         usesTLS: Bool
     ) async throws {
