@@ -7,7 +7,7 @@ import Testing
 private func * (text: String, count: Int) -> String { String(repeating: text, count: count) }
 private func names(_ count: Int) -> String { (1...count).map { "v\($0)" }.joined(separator: ",") }
 
-@Suite struct `The compiler at its limits` {
+@Suite(.largeStack) struct `The compiler at its limits` {
     /// `t` is its own field, method and result.
     private static let prelude =
         "local one, t = 1, {n = 7} t.t = t setmetatable(t, {__call = function() return t end}) "

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Testing
 
-@Suite struct `What scripts pack and unpack` {
+@Suite(.largeStack) struct `What scripts pack and unpack` {
     @Test(arguments: [
         ("{1, 2, {a = 'x'}}", #"[1,2,{"a":"x"}]"#), ("{}", "{}"),
         ("{[1] = 1, [3] = 3}", "[1,null,3]"),

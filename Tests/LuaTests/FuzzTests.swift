@@ -4,7 +4,7 @@ import Fuzzing
 import SwiftRaftLua
 import Testing
 
-@Suite struct `Programs that nobody would write` {
+@Suite(.largeStack) struct `Programs that nobody would write` {
     /// Calls every function there is with values that don't suit it.
     private static let calls = """
         local values = {0, -1, 1, 2, 3, 100, 2^31, 2^53, -2^53, 2^63, -2^63, 1e308, -1e308, 0/0, 1/0,

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Testing
 
-@Suite struct `The language of scripts` {
+@Suite(.largeStack) struct `The language of scripts` {
     @Test(arguments: [
         ("return 7 / 2 * 2 ^ 3 % 5 - -1", "4"), ("return 2 ^ 3 ^ 2", "512"),
         ("return -2 ^ 2", "-4"),

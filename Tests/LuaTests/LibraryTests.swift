@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Testing
 
-@Suite struct `The libraries of scripts` {
+@Suite(.largeStack) struct `The libraries of scripts` {
     @Test(arguments: [
         ("('hello world'):find('o w')", "[5 7]"), ("('hello'):find('l+')", "[3 4]"),
         ("('k=v'):match('(%w+)=(%w+)')", "[\"k\" \"v\"]"), ("('a.b'):find('.', 2, true)", "[2 2]"),

@@ -4,7 +4,7 @@ import Fuzzing
 import SwiftRaftLua
 import Testing
 
-@Suite struct `Scripts that want too much` {
+@Suite(.largeStack) struct `Scripts that want too much` {
     private let small = LuaLimits(steps: 600_000, memory: 1 << 20)
 
     private func end(_ text: String, steps: Int = 600_000) -> String {

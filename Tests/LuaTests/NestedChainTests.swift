@@ -4,7 +4,7 @@ import Fuzzing
 import SwiftRaftLua
 import Testing
 
-@Suite struct `Chains at every level of nesting` {
+@Suite(.largeStack) struct `Chains at every level of nesting` {
     /// Each wraps the expression `@`, and can start a chain. The number is the levels of nesting that it takes.
     private static let constructs: [String: Int] = [
         "(@)": 1, "a[@]": 1, "a(@)": 1, "a:m(@)": 1, "a{@}": 1, "a{[@]=1}": 1, "a{k=@}": 1,

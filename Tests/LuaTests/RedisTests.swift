@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import SwiftRaftLua
 import Testing
 
-@Suite struct `Scripts and their store` {
+@Suite(.largeStack) struct `Scripts and their store` {
     private func text(_ text: String) -> [UInt8] { Array(text.utf8) }
 
     @Test func `keys and arguments are there, and commands get text`() {

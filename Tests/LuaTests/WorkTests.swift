@@ -4,7 +4,7 @@ import Fuzzing
 import SwiftRaftLua
 import Testing
 
-@Suite struct `Steps are charged in proportion to work` {
+@Suite(.largeStack) struct `Steps are charged in proportion to work` {
     #if DEBUG
         @Test(.slow) func `every library function touches a bounded number of bytes for each step`()
             async

@@ -30,7 +30,7 @@ extension StoreBench {
     }
 }
 
-@Suite struct `JSON documents` {
+@Suite(.largeStack) struct `JSON documents` {
     let kv = StoreBench()
 
     @Test(arguments: [

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import Testing
 
 @testable import KVStateMachine
 
-@Suite struct `JSON from machine version 16` {
+@Suite(.largeStack) struct `JSON from machine version 16` {
     private static let document =
         #"{"a":[0,1,2,3,4],"s":["Éa","é\r","٣","x y"],"o":[{"x":[1],"y":[1.0]},{"x":2}],"p":"é.","\t":7}"#
 

@@ -5,7 +5,7 @@ import Raft
 import SwiftRaftPlatform
 import Testing
 
-@Suite struct `Fuzz targets` {
+@Suite(.largeStack) struct `Fuzz targets` {
     /// Each takes a second or two in a debug build.
     private static let rounds: [String: UInt64] = [
         "lua": 1000, "commands": 30, "cbor": 400, "rdb": 300, "http": 300, "peer": 1000,

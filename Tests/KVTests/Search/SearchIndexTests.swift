@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import SwiftRaftSearch
 import Testing
 
 @testable import KVStateMachine
 
-@Suite struct `An index` {
+@Suite(.largeStack) struct `An index` {
     let kv = StoreBench()
 
     private func fill(_ count: Int, on bench: StoreBench, ttl: Int? = nil) throws {

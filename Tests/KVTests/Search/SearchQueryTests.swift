@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Testing
 
 @testable import KVStateMachine
 
-@Suite struct `A query` {
+@Suite(.largeStack) struct `A query` {
     let kv = StoreBench()
 
     init() throws {

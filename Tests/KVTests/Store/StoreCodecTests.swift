@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import KVStateMachine
 import Raft
 import Testing
@@ -151,7 +152,7 @@ import Testing
     }
 }
 
-@Suite struct `Answers as bytes` {
+@Suite(.largeStack) struct `Answers as bytes` {
     static let replies: [KVReply] = [
         .ok, .null, .integer(.min), .bytes([]), .bytes([1, 2, 3]), .array([]),
         .array([.null, .bytes([7]), .array([.ok])]), .type(.none), .type(.string),

@@ -5,7 +5,7 @@ import Raft
 import Testing
 
 /// What a user can rely on who writes `Codable` and nothing else.
-@Suite struct CodableTests {
+@Suite(.largeStack) struct CodableTests {
     enum Order: Codable, Hashable {
         case buy(item: String, count: Int, note: String?)
         case cancel(UInt64)

@@ -17,7 +17,7 @@ private func decoded<Value: Decodable>(_ bytes: [UInt8], as _: Value.Type) throw
     return value
 }
 
-@Suite struct CodingEvolutionTests {
+@Suite(.largeStack) struct CodingEvolutionTests {
     private func expect<New: Decodable & Equatable>(_ old: some Encodable, becomes new: New) throws
     {
         #expect(try decoded(encoded(old).bytes, as: New.self) == new)

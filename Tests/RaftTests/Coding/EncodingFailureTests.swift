@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import RaftTransport
 import SwiftRaftPlatform
 import Testing
 
-@Suite(.timeLimit(.minutes(1))) struct EncodingFailureTests {
+@Suite(.largeStack, .timeLimit(.minutes(1))) struct EncodingFailureTests {
     struct Nest: Codable {
         var inner: [Nest]
         init(_ inner: [Nest]) { self.inner = inner }
