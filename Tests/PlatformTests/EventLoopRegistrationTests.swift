@@ -9,7 +9,7 @@ import Testing
             let loop = try EventLoop(name: "loop")
             let (a, b) = try TCP.socketPair()
             let (c, d) = try TCP.socketPair()
-            // Both events are collected by one epoll_wait; whoever is first ends the other.
+            // Both events are collected by one wait; whoever is first ends the other.
             _ = try b.write([1])
             _ = try d.write([1])
             let handlers = [Handler(), Handler()]
@@ -122,7 +122,7 @@ import Testing
     @Test func `a descriptor cannot be registered twice, nor a file at all`() throws {
         let loop = try EventLoop(name: "loop")
         let (a, b) = try TCP.socketPair()
-        let file = try Files.open("/proc/self/exe")
+        let file = try Files.open(Process.executablePath)
         defer { for fd in [a, b, file] { fd.close() } }
         _ = try loop.register(a, interest: .read, handler: Handler())
         #expect(throws: SystemError.self) {
@@ -142,12 +142,14 @@ import Testing
             let handler = Handler()
             let registration = try loop.register(near, interest: .write, handler: handler)
             var seen: [ReadyEvents] = []
+            var unread: [UInt8] = []
             handler.onReady = { events in
                 seen.append(events)
                 switch seen.count {
                 case 1: loop.modify(registration, interest: [.read, .write])
                 case 2: loop.modify(registration, interest: .read)
-                case 3: loop.modify(registration, interest: [])
+                // macOS reports a hang-up only while something is wanted.
+                case 3: loop.modify(registration, interest: isDarwin ? .read : [])
                 case 4:
                     loop.unregister(registration)
                     loop.stop()
@@ -155,6 +157,7 @@ import Testing
                 }
                 // Nothing is wanted now; a hang-up is told all the same.
                 if seen.count == 3 { loop.perform { far.close() } }
+                if seen.count == 3 && isDarwin { _ = try? near.read(appendingTo: &unread) }
             }
             loop.run()
             near.close()

@@ -65,7 +65,7 @@ import Testing
                 Taker { now in
                     times.append(now)
                     if times.count == 6 { loop.stop() }
-                    // Shorter than the millisecond that epoll_wait can count.
+                    // Shorter than the millisecond that `poll` can count.
                     deadlines.append(now + 300_000)
                     return Turn(deadline: deadlines.last)
                 }, phase: .process)

@@ -35,11 +35,19 @@ import Testing
         }
     }
 
-    @Test func `gives its room back step by step`() throws {
+    @Test(.linuxBackEnd) func `gives its room back step by step`() throws {
         try withTemporaryDirectory { directory in
             let file = try make("\(directory)/old")
             try Files.unlink("\(directory)/old")
             #expect(sizes(releasing: file, in: directory) == [3, 2, 1].map { $0 * Self.step })
+        }
+    }
+
+    @Test(.portableBackEnd) func `is never cut where other readers cannot be detected`() throws {
+        try withTemporaryDirectory { directory in
+            let file = try make("\(directory)/old")
+            try Files.unlink("\(directory)/old")
+            #expect(sizes(releasing: file, in: directory) == [])
         }
     }
 

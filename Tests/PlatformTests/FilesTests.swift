@@ -1,8 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Glibc
-import SwiftRaftPlatform
 import Testing
+
+@testable import SwiftRaftPlatform
+
+#if canImport(Darwin)
+    import Darwin
+#else
+    import Glibc
+#endif
 
 @Suite(.timeLimit(.minutes(1))) struct `The file system` {
     private func failure(_ body: () throws(SystemError) -> Void) -> SystemError? {
@@ -60,6 +66,43 @@ import Testing
             }
             #expect(try Files.size(fd) == 8192)
             #expect(try Files.pread(fd, count: 8192, at: 0).allSatisfy { $0 == 0 })
+        }
+    }
+
+    @Test(.portableBackEnd) func `what needs Linux is declined and leaves the file alone`() throws {
+        try withTemporaryDirectory { directory in
+            let fd = try Files.open("\(directory)/log", [.write, .create])
+            defer { fd.close() }
+            try Files.pwrite(fd, [1, 2, 3], at: 0)
+            let error = failure { () throws(SystemError) in
+                try Files.fallocate(fd, offset: 0, count: 8192)
+            }
+            #expect(error?.errno == EOPNOTSUPP)
+            #expect(DirectWriter(fd, blockBytes: 4096) == nil)
+            #expect(Files.readIfCached(fd, 0..<3) == nil)
+            Files.evict(fd, 0..<3)
+            #expect(try Files.pread(fd, count: 10, at: 0) == [1, 2, 3])
+        }
+    }
+
+    @Test func `no system call is given 2 GiB`() {
+        func first(_ sizes: [Int]) -> [Int] {
+            Files.firstTransfer(of: sizes.map { iovec(iov_base: nil, iov_len: $0) }[...]).map(
+                \.iov_len)
+        }
+        #expect(first([1 << 30, 5, 1 << 30, 7]) == [1 << 30, 5])
+        #expect(first([3 << 30, 5]) == [maximumTransferBytes])
+        #expect(maximumTransferBytes <= Int32.max)
+    }
+
+    @Test func `a file in memory can be read by its path, or left unread`() async throws {
+        try await onThread {
+            // More than a pipe holds.
+            let contents = [UInt8](repeating: 7, count: 200_000)
+            #expect(
+                BackEnd.withMemoryFile(contents) { try? TextFile.bytes(at: $0, limit: 1 << 20) }
+                    == contents)
+            #expect(BackEnd.withMemoryFile(contents) { _ in 1 } == 1)
         }
     }
 

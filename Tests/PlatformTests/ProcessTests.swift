@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Fuzzing
-import SwiftRaftPlatform
 import Testing
+
+@testable import SwiftRaftPlatform
 
 @Suite(.timeLimit(.minutes(1))) struct `Child processes` {
     private func output(of child: ChildProcess) throws -> String {
@@ -79,7 +80,7 @@ import Testing
         try await onThread {
             let lifeline = try Lifeline()
             let child = try shell(
-                "cat /proc/self/fd/\(lifeline.childEnd.rawValue); echo alone", lifeline)
+                "cat /dev/fd/\(lifeline.childEnd.rawValue); echo alone", lifeline)
             #expect(try child.exitStatus() == nil)
             // What the kernel does when the parent dies, however it dies.
             lifeline.parentEnd.close()
@@ -113,7 +114,7 @@ import Testing
         try await onThread {
             let lifeline = try Lifeline()
             defer { lifeline.close() }
-            let child = try shell("echo /proc/self/fd/*", lifeline)
+            let child = try shell("echo /dev/fd/*", lifeline)
             let text = try output(of: child)
             #expect(text.contains("/fd/\(lifeline.childEnd.rawValue)"))
             let listed = text.split(separator: " ").count
@@ -123,18 +124,48 @@ import Testing
         }
     }
 
+    @Test func `a stopped process has not ended`() async throws {
+        try await onThread {
+            let child = try shell("exec sleep 60")
+            try child.send(.stop)
+            #expect(try child.exitDescriptor.wait(for: .read, timeoutMilliseconds: 50).isEmpty)
+            try child.send(.kill)
+            #expect(
+                try child.exitDescriptor.wait(for: .read, timeoutMilliseconds: 10_000).contains(
+                    .readable))
+            #expect(try child.exitStatus() == .killed(.kill))
+        }
+    }
+
+    @Test(.portableBackEnd) func `no descriptor is created while a child is started`() async throws {
+        try await onThread {
+            let (isRunning, isCreated) = (Gate(), Gate())
+            let (idle, other) = try TCP.socketPair()
+            defer { for fd in [idle, other] { fd.close() } }
+            let wasCreated = try BackEnd.whileNoDescriptorIsCreated { () throws(SystemError) in
+                Thread.spawn(name: "creator") {
+                    isRunning.open()
+                    try? Lifeline().close()
+                    isCreated.open()
+                }
+                isRunning.wait()
+                _ = try idle.wait(for: .read, timeoutMilliseconds: 20)
+                return isCreated.isOpen
+            }
+            #expect(!wasCreated)
+            isCreated.wait()
+        }
+    }
+
     @Test func `a program starts with clean signals, whatever this process does`() async throws {
         try await onThread {
             try Signals.block([.user1, .terminate])
-            let child = try shell("grep -E '^Sig(Blk|Ign)' /proc/self/status")
-            let sets = try output(of: child).split(separator: "\n").map {
-                // The C library keeps signals 32 and 33 to itself.
-                $0.split(whereSeparator: \.isWhitespace).last.map {
-                    (UInt64($0, radix: 16) ?? .max) & 0x7fff_ffff
-                }
+            Signals.ignoreBrokenPipe()
+            for name in ["USR1", "TERM", "PIPE"] {
+                let child = try shell("kill -\(name) $$")
+                let status = try child.wait(timeoutMilliseconds: 10_000)
+                #expect(status?.description.hasPrefix("killed") == true, "\(name)")
             }
-            #expect(sets == [0, 0])
-            _ = try child.wait(timeoutMilliseconds: 10_000)
         }
     }
 
@@ -144,21 +175,20 @@ import Testing
     }
 }
 
-@Suite(.timeLimit(.minutes(1))) struct `Signals and clocks` {
-    @Test func `a signal arrives at the descriptor instead of ending the process`() async throws {
-        try await onThread {
-            // In a child, so that the signal cannot hit a thread of the test runner: here only the
-            // descriptor's empty state and type are checked.
-            let fd = try Signals.signalFD(for: [.user1])
-            defer { fd.close() }
-            #expect(try Signals.read(fd) == nil)
-        }
-    }
-
+@Suite(.timeLimit(.minutes(1))) struct `Limits and clocks` {
     @Test func `the descriptor limit is at least what it was`() {
         let limit = Descriptors.raiseLimit()
         #expect(limit >= 256)
         #expect(Descriptors.raiseLimit() == limit)
+    }
+
+    @Test func `the use of memory and processors is known`() async throws {
+        let resident = ProcessMemory.residentBytes
+        #expect(resident > 1 << 20 && ProcessMemory.peakResidentBytes > 1 << 20)
+        try await onThread {
+            #expect(eventually { ProcessorTime(of: .callingThread).user > 0 })
+            #expect(eventually { ProcessorTime(of: .process).user > 0 })
+        }
     }
 
     @Test func `clocks go forward and random bytes differ`() {
@@ -167,6 +197,9 @@ import Testing
         #expect(SystemClock.wallMilliseconds() > 1_700_000_000_000)
         #expect(SystemRandom.uint64() != SystemRandom.uint64())
         #expect(SystemRandom.bytes(count: 32) != SystemRandom.bytes(count: 32))
+        #expect(
+            SystemRandom.bytes(count: 1000).suffix(32) != SystemRandom.bytes(count: 1000).suffix(32)
+        )
         let digits = SystemRandom.hexadecimal(byteCount: 32)
         #expect(digits.count == 64 && digits.allSatisfy { $0.isHexDigit && !$0.isUppercase })
     }

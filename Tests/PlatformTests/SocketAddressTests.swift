@@ -3,6 +3,12 @@
 import SwiftRaftPlatform
 import Testing
 
+#if canImport(Darwin)
+    import Darwin
+#else
+    import Glibc
+#endif
+
 @Suite(.timeLimit(.minutes(1))) struct `Socket addresses` {
     private func failure(_ text: String) -> AddressError? {
         do throws(AddressError) {
@@ -71,8 +77,9 @@ import Testing
     }
 
     @Test func `an error says which call failed on what and why`() {
-        let error = SystemError(call: "bind", errno: 98, subject: "127.0.0.1:7379")
+        let error = SystemError(call: "bind", errno: EADDRINUSE, subject: "127.0.0.1:7379")
         #expect(error.description == "bind 127.0.0.1:7379: Address already in use (EADDRINUSE)")
         #expect(SystemError(call: "fsync", errno: 5).description.hasPrefix("fsync: "))
+        #expect(SystemError(call: "x", errno: 9999).description == "x: Unknown error (errno 9999)")
     }
 }

@@ -1,7 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import SwiftRaftPlatform
 import Testing
+
+@testable import SwiftRaftPlatform
+
+#if canImport(Darwin)
+    let isDarwin: Bool = true
+#else
+    let isDarwin: Bool = false
+#endif
+
+extension Trait where Self == ConditionTrait {
+    static var linuxBackEnd: Self { .enabled("needs the Linux back end") { !BackEnd.isPortable } }
+
+    static var portableBackEnd: Self {
+        .enabled("needs the portable back end") { BackEnd.isPortable }
+    }
+
+    static var openSSL: Self {
+        .enabled("needs OpenSSL 3") { !isDarwin || (try? OpenSSL.system.get()) != nil }
+    }
+}
 
 /// Runs a blocking body on a thread of its own: tests must not block the cooperative pool.
 func onThread<Value: Sendable>(
@@ -26,7 +45,9 @@ func eventually(_ condition: () throws -> Bool) rethrows -> Bool {
 
 /// Makes a directory, hands it over and removes it with all that is in it.
 func withTemporaryDirectory<Value>(_ body: (String) throws -> Value) throws -> Value {
-    let path = "/tmp/platform-tests-\(Process.processID)-\(SystemRandom.uint64())"
+    // On macOS, /tmp is a symbolic link, and errors name the real path.
+    let path =
+        "\(isDarwin ? "/private" : "")/tmp/platform-tests-\(Process.processID)-\(SystemRandom.uint64())"
     try Files.makeDirectory(path)
     defer { removeTree(path) }
     return try body(path)

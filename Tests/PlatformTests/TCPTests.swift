@@ -1,8 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Glibc
-import SwiftRaftPlatform
 import Testing
+
+@testable import SwiftRaftPlatform
+
+#if canImport(Darwin)
+    import Darwin
+#else
+    import Glibc
+#endif
 
 @Suite(.timeLimit(.minutes(1))) struct `TCP sockets` {
     /// Sends back what it gets, as a server built on the event loop would.
@@ -144,13 +150,26 @@ import Testing
         #expect(bytes == [5])
     }
 
-    @Test func `a reserved address refuses clients, and is free for who reserved it`() throws {
-        // An address where nobody else is given a port meanwhile.
-        let free = try TCP.listen(on: SocketAddress(parsing: "127.77.0.1:0"))
+    @Test func `a reserved address refuses clients, and is free for who reserved it`() async throws
+    {
+        try await onThread { try reserveAndRelease() }
+    }
+
+    private func reserveAndRelease() throws {
+        // An address where nobody else is given a port meanwhile. macOS has only one loopback address.
+        let free = try TCP.listen(
+            on: SocketAddress(parsing: isDarwin ? "127.0.0.1:0" : "127.77.0.1:0"))
         let address = try TCP.localAddress(of: free)
+        #expect(throws: SystemError.self) { try TCP.reserve(address) }
         free.close()
-        let reserved = try TCP.reserve(address)
+        var held: FileDescriptor?
+        _ = eventually {
+            held = try? TCP.reserve(address)
+            return held != nil
+        }
+        let reserved = try #require(held)
         #expect(throws: SystemError.self) { try TCP.listen(on: address) }
+        #expect(throws: SystemError.self) { try TCP.reserve(address) }
         #expect(throws: SystemError.self) {
             let client = try TCP.connect(to: address)
             defer { client.close() }
@@ -158,7 +177,7 @@ import Testing
             try TCP.finishConnect(client)
         }
         reserved.close()
-        try TCP.listen(on: address).close()
+        #expect(eventually { (try? TCP.listen(on: address))?.close() != nil })
     }
 
     @Test func `keep-alive can be set on a connection`() throws {
@@ -172,13 +191,33 @@ import Testing
             return result == 0 ? value : nil
         }
         let tcp = Int32(IPPROTO_TCP)
-        #expect(option(SOL_SOCKET, SO_KEEPALIVE) == 1)
-        #expect(option(tcp, TCP_KEEPIDLE) == 5)
+        #expect(option(SOL_SOCKET, SO_KEEPALIVE) ?? 0 != 0)
         #expect(option(tcp, TCP_KEEPINTVL) == 2)
         #expect(option(tcp, TCP_KEEPCNT) == 3)
-        #expect(option(tcp, TCP_USER_TIMEOUT) == 11_000)
-        // Linux 6.15 and later.
-        let longestRetry: Int32 = 44
-        #expect([2000, nil].contains(option(tcp, longestRetry)))
+        #if canImport(Darwin)
+            #expect(option(tcp, TCP_KEEPALIVE) == 5)
+            #expect(option(tcp, TCP_RXT_CONNDROPTIME) == 11)
+        #else
+            #expect(option(tcp, TCP_KEEPIDLE) == 5)
+            #expect(option(tcp, TCP_USER_TIMEOUT) == 11_000)
+            // Linux 6.15 and later.
+            let longestRetry: Int32 = 44
+            #expect(BackEnd.isPortable || [2000, nil].contains(option(tcp, longestRetry)))
+        #endif
+    }
+
+    @Test func `every new socket is non-blocking and closed on exec`() async throws {
+        try await onThread {
+            let listener = try TCP.listen(on: .loopback(port: 0))
+            let client = try connected(to: TCP.localAddress(of: listener))
+            _ = try listener.wait(for: .read, timeoutMilliseconds: 10_000)
+            let accepted = try #require(try TCP.accept(listener)).descriptor
+            let pair = try TCP.socketPair()
+            for fd in [listener, client, accepted, pair.0, pair.1] {
+                #expect(fcntl(fd.rawValue, F_GETFL) & O_NONBLOCK != 0)
+                #expect(fcntl(fd.rawValue, F_GETFD) == FD_CLOEXEC)
+                fd.close()
+            }
+        }
     }
 }

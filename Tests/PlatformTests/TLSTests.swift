@@ -6,7 +6,7 @@ import Testing
 
 @testable import SwiftRaftPlatform
 
-@Suite(.timeLimit(.minutes(2))) struct `TLS` {
+@Suite(.openSSL, .timeLimit(.minutes(2))) struct `TLS` {
     /// Sends back what it gets.
     private final class Echo: IOHandler {
         let loop: EventLoop
@@ -237,15 +237,6 @@ import Testing
         }
     }
 
-    @Test func `without OpenSSL there is no TLS, and what to install is told`() {
-        #expect {
-            try OpenSSL("libssl.so.none")
-        } throws: { error in
-            let text = (error as? TLSError)?.description ?? ""
-            return text.contains("libssl.so.none") && text.contains("libssl3")
-        }
-    }
-
     @Test func `a file that is missing or holds something else is named`() async throws {
         try await Self.with { certificates in
             var files = certificates.files("server")
@@ -319,5 +310,14 @@ import Testing
                 try server.connect(certificates.files(nil), to: "localhost:1")
             }
         }
+    }
+}
+
+@Test func `without OpenSSL there is no TLS, and what to install is told`() {
+    #expect {
+        try OpenSSL("libssl.so.none")
+    } throws: { error in
+        let text = (error as? TLSError)?.description ?? ""
+        return text.contains("libssl.so.none") && text.contains(isDarwin ? "openssl@3" : "libssl3")
     }
 }

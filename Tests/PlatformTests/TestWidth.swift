@@ -1,13 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Glibc
+#if canImport(Darwin)
+    import Darwin
+#else
+    import Glibc
+#endif
 
 /// Limits the tests of all targets that run at once to the number of threads that run tasks.
 ///
 /// By default the testing library starts every test at once. A test that awaits then resumes only after thousands of
 /// others, which can take minutes, and its timeouts expire. The loader calls this before `main`, so that a plain
 /// `swift test` has the setting too.
-@section(".init_array") @used
+#if canImport(Darwin)
+    @section("__DATA,__mod_init_func")
+#else
+    @section(".init_array")
+#endif
+@used
 let limitTestWidth: @convention(c) () -> Void = setTestWidth
 
 func setTestWidth() {

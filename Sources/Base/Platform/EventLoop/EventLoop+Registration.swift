@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import CSwiftRaftLinux
-internal import Glibc
+internal import CSwiftRaftPOSIX
 
 extension EventLoop {
     /// Watches a descriptor, level triggered; the handler is kept until `unregister`.
@@ -13,7 +12,7 @@ extension EventLoop {
         checkThread()
         let registration = handlers.insert(handler, descriptor: fd, interest: interest)
         do throws(SystemError) {
-            try control(EPOLL_CTL_ADD, registration, interest)
+            try requirePoller().add(registration, interest)
         } catch {
             _ = handlers.remove(registration)
             throw error
@@ -29,41 +28,37 @@ extension EventLoop {
         guard let old = handlers.exchangeInterest(registration, interest), old != interest else {
             return
         }
-        controlOrTrap(EPOLL_CTL_MOD, registration, interest)
+        trapIfClosed(registration) { () throws(SystemError) in
+            try requirePoller().modify(registration, interest)
+        }
     }
 
-    /// Ends a registration; its handler hears of nothing more, not even what epoll has collected.
+    /// Ends a registration; its handler hears of nothing more, not even what the loop has already collected.
     ///
     /// Safe inside any handler. Unregister *before* the descriptor is closed. A registration that has
     /// ended is ignored.
     public func unregister(_ registration: Registration) {
         checkThread()
         guard handlers.remove(registration) else { return }
-        controlOrTrap(EPOLL_CTL_DEL, registration, [])
+        trapIfClosed(registration) { () throws(SystemError) in
+            try requirePoller().remove(registration)
+        }
     }
 
     /// How many descriptors are registered.
     public var registrationCount: Int { handlers.count }
 
-    private func control(
-        _ operation: Int32, _ registration: Registration, _ interest: Interest
-    ) throws(SystemError) {
-        guard let epoll else {
-            throw SystemError(call: "epoll_ctl", errno: EOPNOTSUPP, subject: name)
-        }
-        var event = epoll_event()
-        event.events = interest.epollEvents
-        event.data.u64 = registration.token
-        try systemCall("epoll_ctl", registration.descriptor.subject) {
-            epoll_ctl(epoll.rawValue, operation, registration.descriptor.rawValue, &event)
-        }
+    private func requirePoller() throws(SystemError) -> Poller {
+        guard let poller else { throw SystemError(call: "poll", errno: EOPNOTSUPP, subject: name) }
+        return poller
     }
 
-    private func controlOrTrap(
-        _ operation: Int32, _ registration: Registration, _ interest: Interest
+    @inline(__always)
+    private func trapIfClosed(
+        _ registration: Registration, _ change: () throws(SystemError) -> Void
     ) {
         do throws(SystemError) {
-            try control(operation, registration, interest)
+            try change()
         } catch {
             // Going on would mean events for a descriptor that someone else owns by now.
             preconditionFailure(

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import CSwiftRaftLinux
-internal import Glibc
+internal import CSwiftRaftPOSIX
 internal import Synchronization
 
 extension EventLoop {
@@ -18,15 +17,15 @@ extension EventLoop {
     ///
     /// At the end all turn takers and handlers are forgotten, registrations end, descriptors stay open.
     public func run() {
-        guard let epoll else { preconditionFailure("event loop \(name) can run only on its pool") }
+        guard let poller else { preconditionFailure("event loop \(name) can run only on its pool") }
         markStarted()
-        thread.store(UInt(pthread_self()), ordering: .releasing)
+        thread.store(cposix_thread_id(), ordering: .releasing)
         // The first turn comes at once: turn takers learn the time and say when they want to be called.
         var wait = Wait.none
         while !isStopping.load(ordering: .acquiring) {
-            let count = waitForEvents(wait, on: epoll)
+            let count = waitForEvents(wait, on: poller)
             turnCount &+= 1
-            dispatch(count)
+            dispatch(count, from: poller)
             runPerformed()
             wait = runTurnTakers()
         }
@@ -37,7 +36,7 @@ extension EventLoop {
     private static var betweenPooledTurns: UInt { 1 }
 
     private func runPooledTurn() -> PoolTask.Next {
-        thread.store(UInt(pthread_self()), ordering: .releasing)
+        thread.store(cposix_thread_id(), ordering: .releasing)
         guard !isStopping.load(ordering: .acquiring) else {
             finish()
             return .finished
@@ -98,15 +97,14 @@ extension EventLoop {
         return deadline == UInt64.max ? .forEver : .until(deadline)
     }
 
-    private func dispatch(_ count: Int) {
+    private func dispatch(_ count: Int, from poller: Poller) {
         for index in 0..<count {
-            let event = events[index]
-            if event.data.u64 == EventLoop.wakeToken { continue }
-            handlers.handler(forToken: event.data.u64)?.ready(ReadyEvents(epoll: event.events))
+            let (token, events): (UInt64, ReadyEvents) = poller.event(at: index)
+            handlers.handler(forToken: token)?.ready(events)
         }
     }
 
-    private func waitForEvents(_ wait: Wait, on epoll: FileDescriptor) -> Int {
+    private func waitForEvents(_ wait: Wait, on poller: Poller) -> Int {
         let start = SystemClock.monotonicNanoseconds()
         var nanoseconds: Int64 = 0
         switch wait {
@@ -121,32 +119,11 @@ extension EventLoop {
                 ordering: .acquiringAndReleasing)
             if !asleep { nanoseconds = 0 }
         }
-        let count = pollEvents(nanoseconds, on: epoll)
+        let count = poller.wait(nanoseconds: nanoseconds)
         // Acquires what the wakers wrote before they woke us; what comes later wakes us again.
         _ = state.exchange(WakeState.awake.rawValue, ordering: .acquiringAndReleasing)
         refreshNow()
         if nanoseconds != 0 { idleNanoseconds &+= now - start }
         return count
-    }
-
-    /// Waits that long (negative: for ever); an interrupted wait is one without events.
-    private func pollEvents(_ nanoseconds: Int64, on epoll: FileDescriptor) -> Int {
-        let maximum = Int32(EventLoop.maximumEvents)
-        var result: Int32
-        if nanoseconds > 0 && !isPreciseWaitMissing {
-            result = clinux_epoll_pwait2(epoll.rawValue, events, maximum, nanoseconds)
-            if result < 0 && (errno == ENOSYS || errno == EPERM) {
-                isPreciseWaitMissing = true
-                return 0
-            }
-        } else {
-            // Before Linux 5.11 there are only milliseconds; rounded up, for a wait that ends early
-            // would be repeated until the deadline has come.
-            let milliseconds = nanoseconds < 0 ? -1 : (nanoseconds + 999_999) / 1_000_000
-            result = epoll_wait(epoll.rawValue, events, maximum, Int32(clamping: milliseconds))
-        }
-        if result >= 0 { return Int(result) }
-        precondition(errno == EINTR, "epoll_wait in loop \(name): \(SystemError.name(of: errno))")
-        return 0
     }
 }

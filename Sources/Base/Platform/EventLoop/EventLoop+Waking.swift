@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import CSwiftRaftLinux
-internal import Glibc
 internal import Synchronization
 
 /// Whether a loop needs a system call to notice that it is wanted.
 ///
 /// awake → (about to wait) asleep → (any thread wakes it) notified → (wait returned) awake, and
 /// awake → notified, which makes the next wait return at once. Only the step from asleep to notified
-/// writes to the eventfd.
+/// wakes the poller.
 enum WakeState: Int {
     case awake
     case asleep
@@ -24,17 +22,13 @@ extension EventLoop {
             wantsAnotherTurn = true
             return
         }
-        guard let wakeEvent else {
+        guard let poller else {
             poolTask?.schedule()
             return
         }
         let old = state.exchange(WakeState.notified.rawValue, ordering: .acquiringAndReleasing)
         guard old == WakeState.asleep.rawValue else { return }
-        var one: UInt64 = 1
-        // The counter would have to reach 2^64 - 1 for this to fail otherwise.
-        while Glibc.write(wakeEvent.rawValue, &one, 8) != 8 {
-            precondition(errno == EINTR, "write eventfd: \(SystemError.name(of: errno))")
-        }
+        poller.wake()
     }
 
     /// Runs the closure on the loop's thread, in order, at the start of a coming turn; any thread.

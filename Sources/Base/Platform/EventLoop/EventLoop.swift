@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import CSwiftRaftLinux
-internal import Glibc
+internal import CSwiftRaftPOSIX
 internal import Synchronization
 
 /// One thread that waits for I/O, deadlines and wake-ups, and runs everything that shares it.
 ///
-/// A turn is: `epoll_wait`, then I/O handlers and performed closures, then every turn taker of the phase
+/// A turn is: a wait, then I/O handlers and performed closures, then every turn taker of the phase
 /// `collect`, then `process`, then `flush`. Whatever arrived together is thus worked on together,
 /// and answers leave in as few writes as possible.
 ///
@@ -38,22 +37,18 @@ public final class EventLoop: @unchecked Sendable {
     /// For how many nanoseconds in all it has waited with nothing to do.
     public internal(set) var idleNanoseconds: UInt64 = 0
 
+    /// The most descriptors that one turn serves. If more are ready, the others come first in the next turns.
     static let maximumEvents = 512
-    static let wakeToken = UInt64.max
 
     /// The task that runs the turns of a pooled loop.
     let poolTask: PoolTask?
     /// When the last turn of a pooled loop ended, if it left nothing to do.
     var idleSince: UInt64?
     /// Nil for a pooled loop.
-    let epoll: FileDescriptor?
-    /// Nil for a pooled loop.
-    let wakeEvent: FileDescriptor?
-    let events: UnsafeMutablePointer<epoll_event>
+    let poller: Poller?
     var handlers = HandlerTable()
     var turnTakers = TurnTakerTable()
     var wantsAnotherTurn = false
-    var isPreciseWaitMissing = false
     let performed = Mailbox<@Sendable () -> Void>(capacityHint: 0)
     var performing: [@Sendable () -> Void] = []
     let hasPerformed = Atomic<Bool>(false)
@@ -67,35 +62,9 @@ public final class EventLoop: @unchecked Sendable {
     ///
     /// Throws when descriptors have run out.
     public init(name: String) throws(SystemError) {
-        let epoll = FileDescriptor(
-            rawValue: try systemCall("epoll_create1", name) { epoll_create1(Int32(EPOLL_CLOEXEC)) })
-        let wakeEvent: FileDescriptor
-        do throws(SystemError) {
-            let flags = Int32(EFD_CLOEXEC) | Int32(EFD_NONBLOCK)
-            let raw = try systemCall("eventfd", name) { eventfd(0, flags) }
-            wakeEvent = FileDescriptor(rawValue: raw)
-        } catch {
-            epoll.close()
-            throw error
-        }
-        // Edge triggered: each write is one event, and the counter never needs to be read.
-        var event = epoll_event()
-        event.events = EPOLLIN.rawValue | EPOLLET.rawValue
-        event.data.u64 = EventLoop.wakeToken
-        do throws(SystemError) {
-            try systemCall("epoll_ctl", name) {
-                epoll_ctl(epoll.rawValue, EPOLL_CTL_ADD, wakeEvent.rawValue, &event)
-            }
-        } catch {
-            wakeEvent.close()
-            epoll.close()
-            throw error
-        }
+        self.poller = try Poller(name: name)
         self.name = name
         self.poolTask = nil
-        self.epoll = epoll
-        self.wakeEvent = wakeEvent
-        self.events = .allocate(capacity: EventLoop.maximumEvents)
         self.now = SystemClock.monotonicNanoseconds()
     }
 
@@ -103,20 +72,14 @@ public final class EventLoop: @unchecked Sendable {
     package init(name: String, pool: ThreadPool) {
         self.name = name
         poolTask = PoolTask(pool: pool)
-        epoll = nil
-        wakeEvent = nil
-        events = .allocate(capacity: 1)
+        poller = nil
         now = SystemClock.monotonicNanoseconds()
     }
 
-    deinit {
-        events.deallocate()
-        wakeEvent?.close()
-        epoll?.close()
-    }
+    deinit { poller?.close() }
 
     /// Whether the caller is on the loop's thread.
-    public var isCurrent: Bool { thread.load(ordering: .relaxed) == UInt(pthread_self()) }
+    public var isCurrent: Bool { thread.load(ordering: .relaxed) == cposix_thread_id() }
 
     /// Whether the loop has begun to run. Any thread may read it.
     package var hasStarted: Bool { wasStarted.load(ordering: .acquiring) }

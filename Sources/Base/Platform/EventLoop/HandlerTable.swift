@@ -2,7 +2,7 @@
 
 /// The handlers of an event loop by slot; a slot's generation tells its users apart.
 ///
-/// epoll collects many events at once, and a handler may unregister another whose event is already
+/// The poller collects many events at once, and a handler may unregister another whose event is already
 /// collected, and a new one may get its slot: the event's generation then no longer fits.
 struct HandlerTable {
     private struct Slot {

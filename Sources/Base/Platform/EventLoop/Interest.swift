@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import CSwiftRaftLinux
-internal import Glibc
+internal import CSwiftRaftPOSIX
 
-/// What a registration wants to hear of; an empty set still hears of hang-ups and errors.
+/// What a registration wants to hear of.
+///
+/// An empty set still hears of hang-ups and errors, except on macOS, where they wait until something is wanted again.
 public struct Interest: OptionSet, Hashable, Sendable {
     /// The bits.
     public let rawValue: UInt32
@@ -15,13 +16,6 @@ public struct Interest: OptionSet, Hashable, Sendable {
 
     /// There is room to write, or a connection attempt ended.
     public static let write = Interest(rawValue: 2)
-
-    var epollEvents: UInt32 {
-        var events: UInt32 = 0
-        if contains(.read) { events |= EPOLLIN.rawValue }
-        if contains(.write) { events |= EPOLLOUT.rawValue }
-        return events
-    }
 
     var pollEvents: Int16 {
         var events: Int16 = 0
@@ -52,15 +46,6 @@ public struct ReadyEvents: OptionSet, Hashable, Sendable {
 
     /// The descriptor failed; reading, writing or `TCP.finishConnect` tells how.
     public static let error = ReadyEvents(rawValue: 8)
-
-    init(epoll events: UInt32) {
-        var bits: UInt32 = 0
-        if events & EPOLLIN.rawValue != 0 { bits |= 1 }
-        if events & EPOLLOUT.rawValue != 0 { bits |= 2 }
-        if events & EPOLLHUP.rawValue != 0 { bits |= 4 }
-        if events & EPOLLERR.rawValue != 0 { bits |= 8 }
-        self.init(rawValue: bits)
-    }
 
     init(poll events: Int16) {
         var bits: UInt32 = 0

@@ -46,6 +46,6 @@ public struct Registration: Hashable, Sendable {
     let index: UInt32
     let generation: UInt32
 
-    /// What epoll carries for us: index in the low half, generation in the high half.
+    /// What the poller carries for us: index in the low half, generation in the high half.
     var token: UInt64 { UInt64(generation) << 32 | UInt64(index) }
 }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import CSwiftRaftLinux
-internal import Glibc
+internal import CSwiftRaftPOSIX
 
 /// Writes a file from its start with `O_DIRECT`, through an aligned buffer. One thread at a time may use it.
 package final class DirectWriter: @unchecked Sendable {
@@ -10,10 +9,10 @@ package final class DirectWriter: @unchecked Sendable {
     private var bufferedCount: Int = 0
     private var offset: Int = 0
 
-    /// Returns nil if the file system has no direct I/O.
+    /// Returns nil if the file system or the back end has no direct I/O.
     /// - Parameter blockBytes: The size of each write, a multiple of 4,096.
     package init?(_ file: FileDescriptor, blockBytes: Int) {
-        guard clinux_set_direct(file.rawValue, true) == 0 else { return nil }
+        guard BackEnd.setDirectIO(file, true) == 0 else { return nil }
         self.file = file
         buffer = .allocate(byteCount: blockBytes, alignment: 4096)
     }
@@ -41,7 +40,7 @@ package final class DirectWriter: @unchecked Sendable {
 
     /// Turns direct I/O off, and writes the buffered bytes.
     package func finish() throws(SystemError) {
-        try systemCall("fcntl", file.subject) { clinux_set_direct(file.rawValue, false) }
+        try systemCall("fcntl", file.subject) { BackEnd.setDirectIO(file, false) }
         try flush()
     }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Glibc
+internal import CSwiftRaftPOSIX
 
 /// Operations on a directory with everything in it. They follow no symbolic link below the directory.
 package enum FileTree {
@@ -9,7 +9,7 @@ package enum FileTree {
         let pattern: String = (Process.environment["TMPDIR"] ?? "/tmp") + "/swift-raft-XXXXXX"
         var name: [CChar] = Array(pattern.utf8CString)
         guard mkdtemp(&name) != nil else {
-            throw SystemError(call: "mkdtemp", errno: errno, subject: pattern)
+            throw SystemError(call: "mkdtemp", errno: lastErrno, subject: pattern)
         }
         return String(
             decoding: name.dropLast().map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self)
@@ -18,7 +18,7 @@ package enum FileTree {
     /// Removes the contents. The directory itself stays, because it may be a mount point.
     package static func empty(_ directory: String) throws(SystemError) {
         for (name, type) in try contents(directory).reversed() {
-            if type == S_IFDIR {
+            if type == cposix_directory_type {
                 try Files.removeDirectory(directory + name)
             } else {
                 try Files.unlink(directory + name)
@@ -34,7 +34,8 @@ package enum FileTree {
 
     /// Makes all contents durable. No file may be in use, because closing one releases the process's POSIX locks on it.
     package static func sync(_ directory: String) throws(SystemError) {
-        for (name, type) in try contents(directory) where type == S_IFREG || type == S_IFDIR {
+        for (name, type) in try contents(directory)
+        where type == cposix_regular_type || type == cposix_directory_type {
             let file: FileDescriptor = try Files.open(directory + name)
             defer { file.close() }
             try Files.fsync(file)
@@ -45,8 +46,8 @@ package enum FileTree {
     /// Copies files and directories into an existing directory.
     package static func copy(_ directory: String, to destination: String) throws(SystemError) {
         for (name, type) in try contents(directory) {
-            if type == S_IFDIR { try Files.makeDurableDirectory(destination + name) }
-            guard type == S_IFREG else { continue }
+            if type == cposix_directory_type { try Files.makeDurableDirectory(destination + name) }
+            guard type == cposix_regular_type else { continue }
             let file: FileDescriptor = try Files.open(destination + name, [.write, .create])
             defer { file.close() }
             let source: FileDescriptor = try Files.open(directory + name)
@@ -67,8 +68,8 @@ package enum FileTree {
                 let name: String = "\(parent)/\(child)"
                 var status: stat = stat()
                 try systemCall("lstat", directory + name) { lstat(directory + name, &status) }
-                found.append((name, status.st_mode & S_IFMT))
-                if status.st_mode & S_IFMT == S_IFDIR { parents.append(name) }
+                found.append((name, status.fileType))
+                if status.fileType == cposix_directory_type { parents.append(name) }
             }
         }
         return found

@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Glibc
+internal import CSwiftRaftPOSIX
 
 extension Files {
     /// Gives a file another name; what had that name before is replaced, atomically.
     ///
     /// Durable only after `syncDirectory` of the directories.
     public static func rename(_ path: String, to newPath: String) throws(SystemError) {
-        try systemCall("rename", "\(path) to \(newPath)") { Glibc.rename(path, newPath) }
+        try systemCall("rename", "\(path) to \(newPath)") { CSwiftRaftPOSIX.rename(path, newPath) }
     }
 
     /// Removes a file's name.
     public static func unlink(_ path: String) throws(SystemError) {
-        try systemCall("unlink", path) { Glibc.unlink(path) }
+        try systemCall("unlink", path) { CSwiftRaftPOSIX.unlink(path) }
     }
 
     /// Removes an empty directory.
@@ -27,7 +27,7 @@ extension Files {
         _ path: String, intermediates: Bool = false
     ) throws(SystemError) {
         guard mkdir(path, 0o750) != 0 else { return }
-        let code = errno
+        let code = lastErrno
         if code == EEXIST {
             if isDirectory(path) { return }
             throw SystemError(call: "mkdir", errno: ENOTDIR, subject: path)
@@ -67,15 +67,15 @@ extension Files {
     /// The names in a directory, sorted by their bytes, without `.` and `..`.
     public static func list(_ directory: String) throws(SystemError) -> [String] {
         guard let stream = opendir(directory) else {
-            throw SystemError(call: "opendir", errno: errno, subject: directory)
+            throw SystemError(call: "opendir", errno: lastErrno, subject: directory)
         }
         defer { closedir(stream) }
         var names: [String] = []
         while true {
-            errno = 0
+            lastErrno = 0
             guard let entry = readdir(stream) else {
-                guard errno == 0 else {
-                    throw SystemError(call: "readdir", errno: errno, subject: directory)
+                guard lastErrno == 0 else {
+                    throw SystemError(call: "readdir", errno: lastErrno, subject: directory)
                 }
                 break
             }
@@ -119,13 +119,13 @@ extension Files {
     /// Whether the path leads to a directory.
     public static func isDirectory(_ path: String) -> Bool {
         var information = stat()
-        return stat(path, &information) == 0 && information.st_mode & S_IFMT == S_IFDIR
+        return stat(path, &information) == 0 && information.fileType == cposix_directory_type
     }
 
     /// Whether the path leads to a file, and not to a device, say.
     public static func isRegular(_ path: String) -> Bool {
         var information = stat()
-        return stat(path, &information) == 0 && information.st_mode & S_IFMT == S_IFREG
+        return stat(path, &information) == 0 && information.fileType == cposix_regular_type
     }
 
     /// How many bytes this process may still write to the file system that holds the path.

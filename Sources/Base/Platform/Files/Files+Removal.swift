@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import CSwiftRaftLinux
-internal import Glibc
+internal import CSwiftRaftPOSIX
 internal import Synchronization
 
 extension Files {
@@ -31,7 +30,8 @@ extension Files {
     /// Removes a file's name; the room of a large one is given back bit by bit, by another thread.
     ///
     /// A file system that tells the disk of freed blocks (`discard`) holds up all syncs meanwhile, for about a millisecond a
-    /// MiB. Where room is short, or many files wait already, all of it is given back at once.
+    /// MiB. Where room is short, or many files wait already, all of it is given back at once. The portable back end
+    /// always does that, because it cannot tell whether somebody still reads the file.
     public static func unlinkGradually(_ path: String) throws(SystemError) {
         guard let file = try? open(path, .write) else { return try unlink(path) }
         do throws(SystemError) { try unlink(path) } catch {
@@ -57,7 +57,7 @@ extension Files {
         // A power cut must not bring the name back, with half of the file.
         guard (try? syncDirectory(unlinked.directory)) != nil,
             fstat(file.rawValue, &status) == 0, status.st_nlink == 0,
-            clinux_is_only_user(file.rawValue)
+            BackEnd.isOnlyUser(of: file)
         else { return }
         for size in stride(from: Int(status.st_size) - releasedBytes, to: 0, by: -releasedBytes) {
             let start = SystemClock.monotonicNanoseconds()

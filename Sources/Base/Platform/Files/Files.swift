@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import CSwiftRaftLinux
-internal import Glibc
+internal import CSwiftRaftPOSIX
 
 /// Files by descriptor: reading, writing and making durable.
 ///
@@ -26,7 +25,7 @@ public enum Files {
         public static let truncate = OpenFlags(rawValue: 8)
         /// It must be a directory.
         public static let directory = OpenFlags(rawValue: 16)
-        /// Writes go to the end; positions are ignored.
+        /// Writes without a position go to the end. Where `pwrite` writes then depends on the system.
         public static let append = OpenFlags(rawValue: 32)
         /// Nobody but the owner may read what is created (mode 0600).
         public static let secret = OpenFlags(rawValue: 64)
@@ -44,7 +43,7 @@ public enum Files {
         if flags.contains(.append) { bits |= O_APPEND }
         let mode: mode_t = flags.contains(.secret) ? 0o600 : 0o640
         return FileDescriptor(
-            rawValue: try systemCall("open", path) { clinux_open(path, bits, mode) })
+            rawValue: try systemCall("open", path) { cposix_open(path, bits, mode) })
     }
 
     /// Reads at a position until the buffer is full or the file ends; returns how many bytes.
@@ -55,7 +54,9 @@ public enum Files {
         while done < buffer.count {
             let rest = UnsafeMutableRawBufferPointer(rebasing: buffer[done...])
             let count = try systemCall("pread", fd.subject) {
-                Glibc.pread(fd.rawValue, rest.baseAddress, rest.count, off_t(offset + done))
+                CSwiftRaftPOSIX.pread(
+                    fd.rawValue, rest.baseAddress, min(rest.count, maximumTransferBytes),
+                    off_t(offset + done))
             }
             if count == 0 { break }
             done += count
@@ -63,13 +64,9 @@ public enum Files {
         return done
     }
 
-    /// Reads a range if all of it is in the page cache, and the file system can tell.
+    /// Reads a range if all of it is in the page cache, and the file system and the back end can tell.
     public static func readIfCached(_ fd: FileDescriptor, _ part: Range<Int>) -> [UInt8]? {
-        let bytes: [UInt8] = [UInt8](unsafeUninitializedCapacity: part.count) { buffer, count in
-            let offset: off_t = off_t(part.lowerBound)
-            count = max(0, clinux_pread_nowait(fd.rawValue, buffer.baseAddress, part.count, offset))
-        }
-        return bytes.count == part.count ? bytes : nil
+        BackEnd.readIfCached(fd, part)
     }
 
     /// Reads up to `count` bytes at a position; fewer only where the file ends.
@@ -98,7 +95,9 @@ public enum Files {
         while done < buffer.count {
             let rest = UnsafeRawBufferPointer(rebasing: buffer[done...])
             let count = try systemCall("pwrite", fd.subject) {
-                Glibc.pwrite(fd.rawValue, rest.baseAddress, rest.count, off_t(offset + done))
+                CSwiftRaftPOSIX.pwrite(
+                    fd.rawValue, rest.baseAddress, min(rest.count, maximumTransferBytes),
+                    off_t(offset + done))
             }
             // POSIX leaves a write of 0 bytes open; repeating it for ever would be no answer.
             if count == 0 { throw SystemError(call: "pwrite", errno: EIO, subject: fd.subject) }
@@ -141,7 +140,7 @@ public enum Files {
         var done: Int = 0
         while !rest.isEmpty {
             var count: Int = try systemCall("pwritev", fd.subject) {
-                rest.prefix(maximumPieces).withUnsafeBufferPointer {
+                firstTransfer(of: rest).withUnsafeBufferPointer {
                     pwritev(fd.rawValue, $0.baseAddress, Int32($0.count), off_t(offset + done))
                 }
             }
@@ -159,6 +158,19 @@ public enum Files {
         return done
     }
 
+    /// The first of the pieces, or the start of the first, as far as one system call takes them.
+    static func firstTransfer(of pieces: ArraySlice<iovec>) -> ArraySlice<iovec> {
+        if var first = pieces.first, first.iov_len > maximumTransferBytes {
+            first.iov_len = maximumTransferBytes
+            return [first]
+        }
+        var total: Int = 0
+        return pieces.prefix(maximumPieces).prefix { piece in
+            total += piece.iov_len
+            return total <= maximumTransferBytes
+        }
+    }
+
     /// `IOV_MAX`.
     private static let maximumPieces: Int = 1024
 
@@ -167,35 +179,38 @@ public enum Files {
     /// After an error nothing is known about what was written since the last success, and repeating
     /// proves nothing: the kernel may have dropped the pages.
     public static func fdatasync(_ fd: FileDescriptor) throws(SystemError) {
-        try systemCall("fdatasync", fd.subject) { Glibc.fdatasync(fd.rawValue) }
+        try BackEnd.syncData(fd)
     }
 
     /// Makes the file's bytes and attributes durable; errors as `fdatasync`.
+    ///
+    /// On macOS both also flush the drive's cache, and fail on a file system that cannot do that.
     public static func fsync(_ fd: FileDescriptor) throws(SystemError) {
-        try systemCall("fsync", fd.subject) { Glibc.fsync(fd.rawValue) }
+        try systemCall("fsync", fd.subject) { cposix_sync(fd.rawValue) }
     }
 
     /// Cuts the file, or lengthens it with zeros, to `size` bytes.
     public static func ftruncate(_ fd: FileDescriptor, size: Int) throws(SystemError) {
-        try systemCall("ftruncate", fd.subject) { Glibc.ftruncate(fd.rawValue, off_t(size)) }
+        try systemCall("ftruncate", fd.subject) {
+            CSwiftRaftPOSIX.ftruncate(fd.rawValue, off_t(size))
+        }
     }
 
     /// Sets space aside and lengthens the file, so that writing there cannot run out of space.
     ///
-    /// Throws `EOPNOTSUPP` on file systems that cannot; nothing has changed then.
+    /// Throws `EOPNOTSUPP` on file systems that cannot, and on the portable back end; nothing has changed then.
     public static func fallocate(
         _ fd: FileDescriptor, offset: Int, count: Int
     ) throws(SystemError) {
         try systemCall("fallocate", fd.subject) {
-            clinux_fallocate(fd.rawValue, 0, off_t(offset), off_t(count))
+            BackEnd.preallocate(fd, offset: offset, count: count)
         }
     }
 
     /// Asks the kernel to remove a range from the page cache. Pages that are not synced stay.
     package static func evict(_ fd: FileDescriptor, _ range: Range<Int>) {
         guard !range.isEmpty else { return }
-        _ = posix_fadvise(
-            fd.rawValue, off_t(range.lowerBound), off_t(range.count), POSIX_FADV_DONTNEED)
+        BackEnd.evict(fd, range)
     }
 
     /// The size of the file in bytes.

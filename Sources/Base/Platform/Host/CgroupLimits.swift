@@ -31,7 +31,7 @@ package struct CgroupLimits: Equatable, Sendable {
     }
 
     /// The limits of this process. A file that cannot be read means no limit, so the portable back end finds none.
-    package static func ofProcess() -> CgroupLimits { CgroupLimits(reading: KernelFile.text) }
+    package static func ofProcess() -> CgroupLimits { CgroupLimits(reading: BackEnd.kernelText) }
 }
 
 extension CgroupLimits {

@@ -4,7 +4,7 @@
 package enum UsableCores {
     /// On the portable back end, this is the number of all cores.
     package static func ofProcess() -> Int {
-        count(status: KernelFile.text(of: "/proc/self/status") ?? "", limits: .ofProcess())
+        count(status: BackEnd.kernelText(of: "/proc/self/status") ?? "", limits: .ofProcess())
     }
 
     /// The cores in the affinity mask, but no more than the cgroup's CPU quota pays for.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Glibc
+internal import CSwiftRaftPOSIX
 
 extension SocketAddress {
     /// Parses `HOST:PORT`, where the host is an IPv4 address, an IPv6 address in brackets or a name.
@@ -22,7 +22,7 @@ extension SocketAddress {
         }
         var hints = addrinfo()
         hints.ai_family = isBracketed ? AF_INET6 : AF_UNSPEC
-        hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
+        hints.ai_socktype = cposix_stream_socket
         hints.ai_flags = isBracketed ? AI_NUMERICHOST : 0
         var list: UnsafeMutablePointer<addrinfo>?
         let code = getaddrinfo(host, nil, &hints, &list)
@@ -30,7 +30,7 @@ extension SocketAddress {
             if isBracketed { throw .invalidIPv6(text) }
             let reason =
                 code == EAI_SYSTEM
-                ? SystemError.text(of: errno) : String(cString: gai_strerror(code))
+                ? SystemError.text(of: lastErrno) : String(cString: gai_strerror(code))
             throw .unresolvableHost(text, host: host, reason: reason)
         }
         defer { freeaddrinfo(list) }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Glibc
+internal import CSwiftRaftPOSIX
 
 /// An IPv4 or IPv6 address with a port, or the path of a Unix socket.
 ///
@@ -85,7 +85,7 @@ public struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
 }
 
 extension SocketAddress {
-    /// Hands the address over in the kernel's form.
+    /// Hands the address over in the kernel's form. Where that has a length field, the kernel fills it in.
     func withSocketAddress<Result>(
         _ body: (UnsafePointer<sockaddr>, socklen_t) -> Result
     ) -> Result {
@@ -112,7 +112,9 @@ extension SocketAddress {
                     bytes.storeBytes(of: value, as: sockaddr_in6.self)
                     return MemoryLayout<sockaddr_in6>.size
                 case .unix:
-                    bytes.storeBytes(of: sa_family_t(AF_UNIX), as: sa_family_t.self)
+                    var value: sockaddr_un = sockaddr_un()
+                    value.sun_family = sa_family_t(AF_UNIX)
+                    bytes.storeBytes(of: value, as: sockaddr_un.self)
                     for (index, byte) in path.utf8.enumerated() { bytes[2 + index] = byte }
                     return 3 + path.utf8.count
                 }
@@ -139,7 +141,7 @@ extension SocketAddress {
     /// Reads the kernel's form; nil for other families.
     init?(kernel bytes: UnsafeRawBufferPointer) {
         var address = SIMD16<UInt8>(repeating: 0)
-        let family = Int32(bytes.load(as: sa_family_t.self))
+        let family = Int32(bytes.loadUnaligned(as: sockaddr.self).sa_family)
         if family == AF_INET, bytes.count >= MemoryLayout<sockaddr_in>.size {
             let value = bytes.loadUnaligned(as: sockaddr_in.self)
             withUnsafeBytes(of: value.sin_addr) { source in

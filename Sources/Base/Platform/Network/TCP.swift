@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import CSwiftRaftLinux
-internal import Glibc
+internal import CSwiftRaftPOSIX
 
 /// TCP sockets, and connections over Unix sockets, all of them non-blocking and closed on exec.
 public enum TCP {
@@ -8,14 +7,27 @@ public enum TCP {
     public static func listen(
         on address: SocketAddress, backlog: Int32 = 511
     ) throws(SystemError) -> FileDescriptor {
-        let fd = try socket(for: address)
+        // Without reuse, a restarted server could not listen while old connections linger.
+        let fd: FileDescriptor = try bind(to: address, reusing: true)
         do throws(SystemError) {
-            // Without it a restarted server could not listen while old connections linger.
-            try setOption(fd, SOL_SOCKET, SO_REUSEADDR, 1)
-            try systemCall("bind", address.description) {
-                address.withSocketAddress { Glibc.bind(fd.rawValue, $0, $1) }
+            try systemCall("listen", address.description) {
+                CSwiftRaftPOSIX.listen(fd.rawValue, backlog)
             }
-            try systemCall("listen", address.description) { Glibc.listen(fd.rawValue, backlog) }
+        } catch {
+            fd.close()
+            throw error
+        }
+        return fd
+    }
+
+    static func bind(to address: SocketAddress, reusing: Bool) throws(SystemError) -> FileDescriptor
+    {
+        let fd: FileDescriptor = try socket(for: address)
+        do throws(SystemError) {
+            try setOption(fd, SOL_SOCKET, SO_REUSEADDR, reusing ? 1 : 0)
+            try systemCall("bind", address.description) {
+                address.withSocketAddress { CSwiftRaftPOSIX.bind(fd.rawValue, $0, $1) }
+            }
         } catch {
             fd.close()
             throw error
@@ -31,12 +43,11 @@ public enum TCP {
     public static func accept(
         _ listener: FileDescriptor
     ) throws(SystemError) -> (descriptor: FileDescriptor, peer: SocketAddress)? {
-        let flags = Int32(SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue)
         while true {
             var code: Int32 = 0
             let (raw, peer) = SocketAddress.reading { address, length in
-                let result = clinux_accept4(listener.rawValue, address, length, flags)
-                code = errno
+                let result = BackEnd.accept(listener, address, length)
+                code = lastErrno
                 return result
             }
             if raw >= 0 {
@@ -58,7 +69,7 @@ public enum TCP {
             switch code {
             case EAGAIN, EWOULDBLOCK:
                 return nil
-            case EINTR, ECONNABORTED, EPROTO, ENETDOWN, ENOPROTOOPT, EHOSTDOWN, ENONET,
+            case EINTR, ECONNABORTED, EPROTO, ENETDOWN, ENOPROTOOPT, EHOSTDOWN,
                 EHOSTUNREACH, EOPNOTSUPP, ENETUNREACH:
                 // accept(2): errors of the new connection, not of the listener.
                 continue
@@ -69,19 +80,10 @@ public enum TCP {
     }
 
     /// Keeps an address for whoever will listen there once this is closed: meanwhile nobody else can, and who connects is
-    /// refused at once. Port 0 is none that could be kept.
+    /// refused at once (on macOS, gets no answer). Port 0 is none that could be kept.
     /// - Throws: Also if somebody listens there.
     public static func reserve(_ address: SocketAddress) throws(SystemError) -> FileDescriptor {
-        let fd = try listen(on: address)
-        do throws(SystemError) {
-            // Sockets that allow others their address do so once they don't listen.
-            try setOption(fd, SOL_SOCKET, SO_REUSEADDR, 0)
-            try systemCall("shutdown", fd.subject) { shutdown(fd.rawValue, Int32(SHUT_RDWR)) }
-            return fd
-        } catch {
-            fd.close()
-            throw error
-        }
+        try BackEnd.reserve(address)
     }
 
     /// Starts to connect, with `TCP_NODELAY`; once writable, `finishConnect` tells the outcome.
@@ -89,10 +91,10 @@ public enum TCP {
         let fd = try socket(for: address)
         do throws(SystemError) {
             if address.family != .unix { try setOption(fd, Int32(IPPROTO_TCP), TCP_NODELAY, 1) }
-            let result = address.withSocketAddress { Glibc.connect(fd.rawValue, $0, $1) }
+            let result = address.withSocketAddress { CSwiftRaftPOSIX.connect(fd.rawValue, $0, $1) }
             // An interrupted connect goes on in the background, like one in progress.
-            if result != 0 && errno != EINPROGRESS && errno != EINTR {
-                throw SystemError(call: "connect", errno: errno, subject: address.description)
+            if result != 0 && lastErrno != EINPROGRESS && lastErrno != EINTR {
+                throw SystemError(call: "connect", errno: lastErrno, subject: address.description)
             }
         } catch {
             fd.close()
@@ -102,8 +104,10 @@ public enum TCP {
     }
 
     /// Has the last bytes leave together with the end of the connection, in one packet.
+    ///
+    /// The portable back end sends them separately.
     public static func holdOutput(_ fd: FileDescriptor) throws(SystemError) {
-        try setOption(fd, Int32(IPPROTO_TCP), TCP_CORK, 1)
+        try BackEnd.holdOutput(fd)
     }
 
     /// Tells how a connection attempt ended; call it when the socket has become writable.
@@ -161,18 +165,17 @@ public enum TCP {
     /// - Parameters:
     ///   - idleSeconds: silence before the first probe, at least 1.
     ///   - intervalSeconds: between probes, at least 1; and the longest time until lost data is sent again, so that a
-    ///     side that is back is heard soon. Kernels before Linux 6.15 wait twice as long each time.
+    ///     side that is back is heard soon. Kernels before Linux 6.15 and the portable back end wait twice as long each time.
     ///   - probeCount: unanswered probes before the connection fails, at least 1. Unacknowledged
     ///     data fails it after the same total time.
     public static func setKeepAlive(
         _ fd: FileDescriptor, idleSeconds: Int32, intervalSeconds: Int32, probeCount: Int32
     ) throws(SystemError) {
-        let tcp = Int32(IPPROTO_TCP)
         try probeWhenIdle(
             fd, idleSeconds: idleSeconds, intervalSeconds: intervalSeconds, probeCount: probeCount)
         let total = Int64(idleSeconds) + Int64(intervalSeconds) * Int64(probeCount)
-        try setOption(fd, tcp, TCP_USER_TIMEOUT, Int32(clamping: total * 1000))
-        try? setOption(fd, tcp, TCP_RTO_MAX_MS, Int32(clamping: Int64(intervalSeconds) * 1000))
+        try systemCall("setsockopt", fd.subject) { cposix_limit_retransmission(fd.rawValue, total) }
+        BackEnd.limitBackoff(fd, seconds: intervalSeconds)
     }
 
     /// Turns on TCP keepalive without a timeout for unsent data, so a peer that is alive but does not read stays connected.
@@ -183,33 +186,24 @@ public enum TCP {
     ) throws(SystemError) {
         let tcp = Int32(IPPROTO_TCP)
         try setOption(fd, SOL_SOCKET, SO_KEEPALIVE, 1)
-        try setOption(fd, tcp, TCP_KEEPIDLE, idleSeconds)
+        try setOption(fd, tcp, cposix_keepalive_idle, idleSeconds)
         try setOption(fd, tcp, TCP_KEEPINTVL, intervalSeconds)
         try setOption(fd, tcp, TCP_KEEPCNT, probeCount)
     }
 
     /// Creates two connected stream sockets inside this process.
     public static func socketPair() throws(SystemError) -> (FileDescriptor, FileDescriptor) {
-        var pair: (Int32, Int32) = (-1, -1)
-        let kind = Int32(SOCK_STREAM.rawValue | SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue)
-        try systemCall("socketpair") {
-            withUnsafeMutableBytes(of: &pair) {
-                Glibc.socketpair(
-                    AF_UNIX, kind, 0, $0.assumingMemoryBound(to: Int32.self).baseAddress)
-            }
-        }
-        return (FileDescriptor(rawValue: pair.0), FileDescriptor(rawValue: pair.1))
+        try Descriptors.pair("socketpair") { BackEnd.socketPair($0) }
     }
 
     static func socket(for address: SocketAddress) throws(SystemError) -> FileDescriptor {
-        let kind = Int32(SOCK_STREAM.rawValue | SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue)
         let family =
             address.family == .unix ? AF_UNIX : address.family == .ipv4 ? AF_INET : AF_INET6
-        let raw = try systemCall("socket", address.description) { Glibc.socket(family, kind, 0) }
+        let raw = try systemCall("socket", address.description) { BackEnd.socket(family: family) }
         return FileDescriptor(rawValue: raw)
     }
 
-    private static func setOption(
+    static func setOption(
         _ fd: FileDescriptor, _ level: Int32, _ option: Int32, _ value: Int32
     ) throws(SystemError) {
         var value = value

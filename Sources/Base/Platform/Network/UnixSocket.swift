@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Glibc
+internal import CSwiftRaftPOSIX
 
 /// The file of a listening Unix socket.
 package struct UnixSocket: Sendable {
@@ -13,18 +13,18 @@ package struct UnixSocket: Sendable {
     package init(listeningAt address: SocketAddress, mode: UInt32) throws(SystemError) {
         let path: String = address.path
         // Another process that starts at the same moment must not take the new socket for a stale one.
-        let folder: Int32 = open(Files.parent(of: path) ?? ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-        defer { if folder >= 0 { Glibc.close(folder) } }
+        let folder: Int32 = cposix_open(Files.parent(of: path) ?? ".", O_RDONLY | O_DIRECTORY, 0)
+        defer { if folder >= 0 { CSwiftRaftPOSIX.close(folder) } }
         for _ in 0..<100 where folder >= 0 && flock(folder, LOCK_EX | LOCK_NB) != 0 { usleep(1000) }
         try Self.removeIfStale(address)
         let descriptor: FileDescriptor = try TCP.socket(for: address)
         do throws(SystemError) {
             try systemCall("bind", path) {
-                address.withSocketAddress { Glibc.bind(descriptor.rawValue, $0, $1) }
+                address.withSocketAddress { CSwiftRaftPOSIX.bind(descriptor.rawValue, $0, $1) }
             }
             // Nobody can connect before `listen`.
-            try systemCall("chmod", path) { chmod(path, mode) }
-            try systemCall("listen", path) { Glibc.listen(descriptor.rawValue, 511) }
+            try systemCall("chmod", path) { chmod(path, mode_t(mode)) }
+            try systemCall("listen", path) { CSwiftRaftPOSIX.listen(descriptor.rawValue, 511) }
         } catch {
             descriptor.close()
             throw error
@@ -40,7 +40,7 @@ package struct UnixSocket: Sendable {
 
     private static func removeIfStale(_ address: SocketAddress) throws(SystemError) {
         guard let file = status(address.path) else { return }
-        guard file.st_mode & S_IFMT == S_IFSOCK else {
+        guard file.fileType == cposix_socket_type else {
             throw SystemError(call: "bind", errno: ENOTSOCK, subject: address.path)
         }
         do throws(SystemError) {
@@ -71,8 +71,10 @@ package struct UnixSocket: Sendable {
 }
 
 extension SocketAddress {
-    /// The most bytes of a Unix socket's path.
-    package static var maximumPathBytes: Int { 107 }
+    /// The most bytes of a Unix socket's path: 107 on Linux, and 103 on macOS.
+    package static var maximumPathBytes: Int {
+        MemoryLayout.size(ofValue: sockaddr_un().sun_path) - 1
+    }
 
     /// nil if the path is empty or too long.
     package init?(path: String) {
@@ -92,7 +94,8 @@ extension SocketAddress {
     package static func all(ofEndpoint text: String) throws(AddressError) -> [SocketAddress] {
         guard let path = path(ofEndpoint: text) else { return try all(parsing: text) }
         guard let address = SocketAddress(path: path) else {
-            throw .unresolvableHost(text, host: path, reason: "expected a path of 1 to 107 bytes")
+            throw .unresolvableHost(
+                text, host: path, reason: "expected a path of 1 to \(maximumPathBytes) bytes")
         }
         return [address]
     }

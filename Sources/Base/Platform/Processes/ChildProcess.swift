@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import CSwiftRaftLinux
-internal import Glibc
+internal import CSwiftRaftPOSIX
 
 /// A process that this one started.
 ///
@@ -62,7 +61,9 @@ public final class ChildProcess: @unchecked Sendable {
         defer { lock.unlock() }
         // Not reaped yet: so the number is still that of our child and cannot hit a stranger.
         guard try reap() == nil else { return }
-        try systemCall("kill", "process \(processID)") { Glibc.kill(processID, signal.rawValue) }
+        try systemCall("kill", "process \(processID)") {
+            CSwiftRaftPOSIX.kill(processID, signal.rawValue)
+        }
     }
 
     private func reap() throws(SystemError) -> ExitStatus? {
@@ -97,9 +98,9 @@ extension ChildProcess {
 
         init(waitStatus status: Int32) {
             self =
-                clinux_exited(status) != 0
-                ? .exited(clinux_exit_code(status))
-                : .killed(Signal(rawValue: clinux_term_signal(status)))
+                cposix_exited(status)
+                ? .exited(cposix_exit_code(status))
+                : .killed(Signal(rawValue: cposix_exit_signal(status)))
         }
     }
 }

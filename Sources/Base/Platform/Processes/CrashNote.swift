@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Glibc
+internal import CSwiftRaftPOSIX
 internal import Synchronization
 
 /// A few words of memory that are written to a file if the process crashes.
@@ -41,10 +41,7 @@ public final class CrashNote: @unchecked Sendable {
     private static let isCrashing: Atomic<Bool> = Atomic(false)
 
     private init?(next: CrashNote?) {
-        let flags: Int32 = MAP_PRIVATE | MAP_ANONYMOUS
-        guard let page = mmap(nil, Self.byteCount, PROT_READ | PROT_WRITE, flags, -1, 0),
-            page != MAP_FAILED
-        else { return nil }
+        guard let page = cposix_map(nil, Self.byteCount, -1) else { return nil }
         words = page.bindMemory(to: UInt64.self, capacity: Self.wordCount)
         self.next = next
     }
@@ -61,8 +58,8 @@ public final class CrashNote: @unchecked Sendable {
             return note
         }
         guard let note else { return nil }
-        if !note.map(MAP_SHARED, file.rawValue) {
-            _ = note.map(MAP_PRIVATE | MAP_ANONYMOUS, -1)
+        if !note.map(file.rawValue) {
+            _ = note.map(-1)
             _ = pread(file.rawValue, note.words, byteCount, 0)
         }
         note.descriptor.store(file.rawValue, ordering: .releasing)
@@ -73,7 +70,7 @@ public final class CrashNote: @unchecked Sendable {
     public func detach() {
         enter()
         let saved: [UInt64] = Array(UnsafeBufferPointer(start: words, count: Self.wordCount))
-        _ = map(MAP_PRIVATE | MAP_ANONYMOUS, -1)
+        _ = map(-1)
         words.update(from: saved, count: Self.wordCount)
         leave()
     }
@@ -81,7 +78,7 @@ public final class CrashNote: @unchecked Sendable {
     /// Attributes crashes of the calling thread to this note. It does not return if the process is already crashing.
     public func enter() {
         FaultHandler.prepareThread()
-        thread.store(pthread_self(), ordering: .sequentiallyConsistent)
+        thread.store(cposix_thread_id(), ordering: .sequentiallyConsistent)
         guard Self.isCrashing.load(ordering: .sequentiallyConsistent) else { return }
         leave()
         while true { pause() }
@@ -102,9 +99,9 @@ public final class CrashNote: @unchecked Sendable {
     /// Closes the note with another reason, for an owner that stops as if it had crashed.
     package func close(as reason: Reason) {
         guard let file = write(reason) else { return }
-        _ = map(MAP_PRIVATE | MAP_ANONYMOUS, -1)
-        _ = fdatasync(file)
-        _ = Glibc.close(file)
+        _ = map(-1)
+        try? Files.fdatasync(FileDescriptor(rawValue: file))
+        _ = CSwiftRaftPOSIX.close(file)
         Self.unused.withLock { $0.append(self) }
     }
 
@@ -121,7 +118,7 @@ public final class CrashNote: @unchecked Sendable {
             var next: CrashNote? = first.load(ordering: .acquiring)?.takeUnretainedValue()
             while let note = next {
                 let thread: UInt = note.thread.load(ordering: .sequentiallyConsistent)
-                if thread == pthread_self() {
+                if thread == cposix_thread_id() {
                     _ = note.write(reason)
                     isBlamed = true
                     note.leave()
@@ -150,8 +147,6 @@ public final class CrashNote: @unchecked Sendable {
         return file
     }
 
-    private func map(_ flags: Int32, _ file: Int32) -> Bool {
-        mmap(words, Self.byteCount, PROT_READ | PROT_WRITE, flags | MAP_FIXED, file, 0)
-            != MAP_FAILED
-    }
+    /// Replaces the words' memory with a file, or with private memory for -1.
+    private func map(_ file: Int32) -> Bool { cposix_map(words, Self.byteCount, file) != nil }
 }

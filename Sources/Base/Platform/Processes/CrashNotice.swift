@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Glibc
+internal import CSwiftRaftPOSIX
 internal import Synchronization
 
 /// Lets an event loop tell its clients which work has crashed another thread, before the process ends.

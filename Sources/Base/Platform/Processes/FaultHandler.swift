@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Glibc
+internal import CSwiftRaftPOSIX
 
 /// The handler for the signals of a crash. It writes the ``CrashNote``s, and then lets the signal take its course.
 enum FaultHandler {
@@ -34,13 +34,10 @@ enum FaultHandler {
 
     private static func replaceActions() {
         _ = CrashNotice.key
-        var action: sigaction = sigaction()
-        action.sa_flags = SA_SIGINFO | SA_ONSTACK
-        action.__sigaction_handler.sa_sigaction = { number, info, _ in
-            if let info { FaultHandler.handle(number, info.pointee) }
-        }
-        for number in [SIGILL, SIGTRAP, SIGABRT, SIGFPE, SIGSEGV] {
-            sigaction(number, &action, previous + Int(number))
+        for number in Set([SIGILL, SIGTRAP, SIGABRT, SIGFPE, SIGSEGV, cposix_overflow_signal]) {
+            cposix_handle_fault(
+                number, { number, info, _ in if let info { FaultHandler.handle(number, info) } },
+                previous + Int(number))
         }
         usesQuickBacktrace = QuickBacktrace.replaces(previous[Int(SIGILL)])
     }
@@ -52,15 +49,17 @@ enum FaultHandler {
         var stack: stack_t = stack_t()
         sigaltstack(nil, &stack)
         guard stack.ss_flags & Int32(SS_DISABLE) != 0 else { return }
-        stack = stack_t(ss_sp: memory, ss_flags: 0, ss_size: stackBytes)
+        stack.ss_sp = memory
+        stack.ss_size = numericCast(stackBytes)
+        stack.ss_flags = 0
         sigaltstack(&stack, nil)
     }
 
-    private static func handle(_ number: Int32, _ info: siginfo_t) {
-        let lacksMemory: Bool = errno == ENOMEM
-        let wasSent: Bool = info.si_code <= 0
+    private static func handle(_ number: Int32, _ info: UnsafePointer<siginfo_t>) {
+        let lacksMemory: Bool = lastErrno == ENOMEM
+        let wasSent: Bool = cposix_was_sent(info)
         // A signal from another process, such as a watchdog's, says nothing about the code that was running.
-        if !wasSent || info._sifields._kill.si_pid == getpid() {
+        if !wasSent || cposix_sender(info) == getpid() {
             let isInCommand: Bool = CrashNote.writeAll(
                 blaming: lacksMemory ? .outOfMemory : .trapped)
             CrashNotice.deliverCurrent()

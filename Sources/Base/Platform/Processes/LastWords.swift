@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Glibc
+internal import CSwiftRaftPOSIX
 
 /// What a process says when it is ended by a fault of its own, such as a failed precondition.
 ///
@@ -14,12 +14,12 @@ public enum LastWords {
     public static func enable() {
         // Made here: a signal handler must not.
         _ = key
-        var action = sigaction()
-        // Once: after the note, the fault comes again and has its usual effect.
-        action.sa_flags = Int32(bitPattern: UInt32(SA_RESETHAND))
-        action.__sigaction_handler.sa_handler = { _ in LastWords.speak() }
         for signal in [SIGILL, SIGTRAP, SIGABRT, SIGBUS, SIGFPE, SIGSEGV] {
-            sigaction(signal, &action, nil)
+            _ = cposix_handle_signal(signal) { number in
+                // After the note, the fault comes again and has its usual effect. POSIX lets `SA_RESETHAND` skip traps.
+                cposix_reset_signal(number)
+                LastWords.speak()
+            }
         }
     }
 
@@ -59,6 +59,6 @@ public enum LastWords {
     private static func speak() {
         guard let buffer = pthread_getspecific(key) else { return }
         let count = buffer.load(as: Int.self)
-        if count > 0 { _ = Glibc.write(2, buffer + headerBytes, count) }
+        if count > 0 { _ = CSwiftRaftPOSIX.write(2, buffer + headerBytes, count) }
     }
 }

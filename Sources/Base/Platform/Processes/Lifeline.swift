@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import CSwiftRaftLinux
-internal import Glibc
+internal import CSwiftRaftPOSIX
 
 /// Ties the lives of child processes to ours, however we end.
 ///
@@ -40,8 +39,8 @@ public struct Lifeline: Sendable {
             var byte: UInt8 = 0
             // Whatever arrives is meaningless; the end of the file or a broken descriptor counts.
             while true {
-                let count = Glibc.read(childEnd.rawValue, &byte, 1)
-                if count == 0 || (count < 0 && errno != EINTR) { break }
+                let count = CSwiftRaftPOSIX.read(childEnd.rawValue, &byte, 1)
+                if count == 0 || (count < 0 && lastErrno != EINTR) { break }
             }
             childEnd.close()
             onParentGone()

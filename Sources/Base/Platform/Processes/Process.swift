@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import CSwiftRaftLinux
-internal import Glibc
+internal import CSwiftRaftPOSIX
 
 /// This process and those it starts.
 public enum Process {
@@ -40,37 +39,39 @@ public enum Process {
         try actions.connect(standardOutput, to: .standardOutput)
         try actions.connect(standardError, to: .standardError)
         for fd in descriptors { try actions.keep(fd) }
-        try actions.closeOthers(than: descriptors)
 
         let names = [executable] + arguments
         let variables = (environment ?? Process.environment).map { "\($0.key)=\($0.value)" }
             .sorted()
-        let pid = try actions.spawn(executable, names, variables)
+        let pid: Int32 = try BackEnd.whileNoDescriptorIsCreated { () throws(SystemError) in
+            try actions.closeOthers(than: descriptors)
+            return try actions.spawn(executable, names, variables)
+        }
         do throws(SystemError) {
-            let exit = try systemCall("pidfd_open", executable) { clinux_pidfd_open(pid) }
+            let exit: FileDescriptor = try BackEnd.watchExit(of: pid)
             let outputs = actions.takeReadEnds()
             return ChildProcess(
-                processID: pid, exitDescriptor: FileDescriptor(rawValue: exit),
+                processID: pid, exitDescriptor: exit,
                 standardOutput: outputs.output, standardError: outputs.error)
         } catch {
             // Nobody could wait for it: half done would be worse than not at all.
-            Glibc.kill(pid, SIGKILL)
+            CSwiftRaftPOSIX.kill(pid, SIGKILL)
             var status: Int32 = 0
-            while waitpid(pid, &status, 0) == -1 && errno == EINTR {}
+            while waitpid(pid, &status, 0) == -1 && lastErrno == EINTR {}
             throw error
         }
     }
 
     /// The path of the running executable.
     public static var executablePath: String {
-        get throws(SystemError) { try Files.readLink("/proc/self/exe") }
+        get throws(SystemError) { try pathFromSystem("readlink") { cposix_executable_path($0) } }
     }
 
     /// A number that changes with the size or the modification time of the running executable.
     public static var executableStamp: UInt64 {
         var file: stat = stat()
-        _ = stat("/proc/self/exe", &file)
-        return UInt64(truncatingIfNeeded: file.st_mtim.tv_sec << 32 &+ file.st_size)
+        _ = cposix_executable_status(&file)
+        return UInt64(truncatingIfNeeded: cposix_modified(&file).tv_sec << 32 &+ Int(file.st_size))
     }
 
     /// The id of this process.
@@ -82,7 +83,7 @@ public enum Process {
     /// The environment variables of this process, as they were set at its start.
     public static var environment: [String: String] {
         var result: [String: String] = [:]
-        var next = environ
+        guard var next = cposix_environment() else { return result }
         while let entry = next.pointee {
             let pair = String(cString: entry)
             if let split = pair.firstIndex(of: "=") {
@@ -96,7 +97,9 @@ public enum Process {
     /// Sends a signal to a process of any origin.
     public static func kill(_ processID: Int32, _ signal: Signal) throws(SystemError) {
         precondition(processID > 0, "process id \(processID) would mean a group of processes")
-        try systemCall("kill", "process \(processID)") { Glibc.kill(processID, signal.rawValue) }
+        try systemCall("kill", "process \(processID)") {
+            CSwiftRaftPOSIX.kill(processID, signal.rawValue)
+        }
     }
 
     /// Stops this process, until somebody has it go on.

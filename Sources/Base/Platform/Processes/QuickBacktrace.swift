@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import CSwiftRaftLinux
-internal import Glibc
+internal import CSwiftRaftPOSIX
 
 /// Prints a crashed thread's return addresses. Swift's default backtrace keeps a crashed process alive for many seconds.
 enum QuickBacktrace {
@@ -12,8 +11,7 @@ enum QuickBacktrace {
     static func replaces(_ action: sigaction) -> Bool {
         // The first call loads a library, which a signal handler must not do.
         _ = backtrace(frames, 1)
-        frames[0] = unsafeBitCast(
-            action.__sigaction_handler.sa_sigaction, to: UnsafeMutableRawPointer?.self)
+        frames[0] = cposix_handler_address(action)
         guard getenv("SWIFT_BACKTRACE") == nil, let names = backtrace_symbols(frames, 1) else {
             return false
         }

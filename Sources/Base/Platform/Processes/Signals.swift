@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import CSwiftRaftLinux
-internal import Glibc
+internal import CSwiftRaftPOSIX
 
 /// A signal that one process sends another.
 public struct Signal: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
@@ -39,7 +38,7 @@ public struct Signal: RawRepresentable, Hashable, Sendable, CustomStringConverti
 public enum Signals {
     /// Turns writing to a closed pipe into the error `EPIPE` instead of the end of the process.
     public static func ignoreBrokenPipe() {
-        _ = signal(SIGPIPE, SIG_IGN)
+        cposix_ignore_signal(SIGPIPE)
     }
 
     /// Keeps the signals from interrupting this thread and those it starts.
@@ -54,22 +53,12 @@ public enum Signals {
     /// them would get them instead.
     public static func signalFD(for signals: [Signal]) throws(SystemError) -> FileDescriptor {
         try block(signals)
-        var set = SignalSet(signals).set
-        let flags = Int32(SFD_CLOEXEC) | Int32(SFD_NONBLOCK)
-        let raw = try systemCall("signalfd") { signalfd(-1, &set, flags) }
-        return FileDescriptor(rawValue: raw)
+        return try BackEnd.watch(signals)
     }
 
     /// The next signal that came to a descriptor of `signalFD`; nil if none waits.
     public static func read(_ fd: FileDescriptor) throws(SystemError) -> Signal? {
-        var info = signalfd_siginfo()
-        let result = try withUnsafeMutableBytes(of: &info) { buffer throws(SystemError) in
-            try fd.read(into: buffer)
-        }
-        switch result {
-        case .bytes: return Signal(rawValue: Int32(bitPattern: info.ssi_signo))
-        case .wouldBlock, .endOfFile, .bufferFull: return nil
-        }
+        try BackEnd.nextSignal(from: fd)
     }
 }
 

@@ -1,24 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import CSwiftRaftLinux
-internal import Glibc
+internal import CSwiftRaftPOSIX
 
 /// What `posix_spawn` does in the child before the program runs.
 struct SpawnActions: ~Copyable {
-    private var actions = posix_spawn_file_actions_t()
-    private var attributes = posix_spawnattr_t()
+    private var settings: cposix_spawn_settings = cposix_spawn_settings()
     private var outputEnd: FileDescriptor?
     private var errorEnd: FileDescriptor?
     private var childEnds: [FileDescriptor] = []
 
     init() {
-        posix_spawn_file_actions_init(&actions)
-        posix_spawnattr_init(&attributes)
+        posix_spawn_file_actions_init(&settings.actions)
+        posix_spawnattr_init(&settings.attributes)
     }
 
     /// Closes whatever was not taken over.
     mutating func destroy() {
-        posix_spawn_file_actions_destroy(&actions)
-        posix_spawnattr_destroy(&attributes)
+        posix_spawn_file_actions_destroy(&settings.actions)
+        posix_spawnattr_destroy(&settings.attributes)
         for fd in childEnds { fd.close() }
         outputEnd?.close()
         errorEnd?.close()
@@ -30,18 +28,20 @@ struct SpawnActions: ~Copyable {
         var all = SignalSet([]).set
         sigfillset(&all)
         try throwIfFailed(
-            posix_spawnattr_setsigmask(&attributes, &none), "posix_spawnattr_setsigmask")
+            posix_spawnattr_setsigmask(&settings.attributes, &none), "posix_spawnattr_setsigmask")
         try throwIfFailed(
-            posix_spawnattr_setsigdefault(&attributes, &all), "posix_spawnattr_setsigdefault")
+            posix_spawnattr_setsigdefault(&settings.attributes, &all),
+            "posix_spawnattr_setsigdefault")
         var flags = POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF
         if newGroup { flags |= POSIX_SPAWN_SETPGROUP }
         try throwIfFailed(
-            posix_spawnattr_setflags(&attributes, Int16(flags)), "posix_spawnattr_setflags")
+            posix_spawnattr_setflags(&settings.attributes, Int16(flags)), "posix_spawnattr_setflags"
+        )
     }
 
     mutating func openNull(on fd: FileDescriptor, flags: Int32) throws(SystemError) {
         try throwIfFailed(
-            posix_spawn_file_actions_addopen(&actions, fd.rawValue, "/dev/null", flags, 0),
+            posix_spawn_file_actions_addopen(&settings.actions, fd.rawValue, "/dev/null", flags, 0),
             "posix_spawn_file_actions_addopen")
     }
 
@@ -59,18 +59,20 @@ struct SpawnActions: ~Copyable {
         }
     }
 
-    /// Duplicating a descriptor onto itself is how posix_spawn is told to keep it.
-    mutating func keep(_ fd: FileDescriptor) throws(SystemError) { try duplicate(fd, to: fd) }
+    mutating func keep(_ fd: FileDescriptor) throws(SystemError) {
+        try throwIfFailed(
+            cposix_inherit(&settings.actions, fd.rawValue), "posix_spawn_file_actions_adddup2")
+    }
 
     /// Closes in the child what others left open to it: ours are closed on exec all by themselves.
     mutating func closeOthers(than kept: [FileDescriptor]) throws(SystemError) {
-        for name in try Files.list("/proc/self/fd") {
+        for name in try Files.list(CPOSIX_DESCRIPTOR_FOLDER) {
             guard let number = Int32(name), number > 2 else { continue }
-            let flags = clinux_get_descriptor_flags(number)
+            let flags = cposix_fcntl(number, F_GETFD, 0)
             let isKept = kept.contains(FileDescriptor(rawValue: number))
             guard flags >= 0, flags & FD_CLOEXEC == 0, !isKept else { continue }
             try throwIfFailed(
-                posix_spawn_file_actions_addclose(&actions, number),
+                posix_spawn_file_actions_addclose(&settings.actions, number),
                 "posix_spawn_file_actions_addclose")
         }
     }
@@ -89,7 +91,9 @@ struct SpawnActions: ~Copyable {
         var pid: pid_t = 0
         let code = withCStrings(arguments) { arguments in
             withCStrings(environment) { environment in
-                posix_spawn(&pid, executable, &actions, &attributes, arguments, environment)
+                posix_spawn(
+                    &pid, executable, &settings.actions, &settings.attributes, arguments,
+                    environment)
             }
         }
         try throwIfFailed(code, "posix_spawn", executable)
@@ -100,7 +104,7 @@ struct SpawnActions: ~Copyable {
         _ source: FileDescriptor, to target: FileDescriptor
     ) throws(SystemError) {
         try throwIfFailed(
-            posix_spawn_file_actions_adddup2(&actions, source.rawValue, target.rawValue),
+            posix_spawn_file_actions_adddup2(&settings.actions, source.rawValue, target.rawValue),
             "posix_spawn_file_actions_adddup2")
     }
 }

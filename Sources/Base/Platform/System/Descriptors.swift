@@ -1,34 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import CSwiftRaftLinux
-internal import Glibc
+internal import CSwiftRaftPOSIX
 
 /// Descriptors of the process as a whole.
 public enum Descriptors {
     /// Raises the soft limit of open descriptors to the hard limit; returns the limit that holds now.
+    ///
+    /// On macOS the result is at most 10,240.
     @discardableResult
-    public static func raiseLimit() -> Int {
-        let resource = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)
-        var limit = rlimit()
-        guard getrlimit(resource, &limit) == 0 else { return 1024 }
-        if limit.rlim_cur < limit.rlim_max {
-            var raised = limit
-            raised.rlim_cur = limit.rlim_max
-            if setrlimit(resource, &raised) == 0 { limit = raised }
-        }
-        return Int(clamping: limit.rlim_cur)
-    }
+    public static func raiseLimit() -> Int { Int(clamping: cposix_raise_descriptor_limit()) }
 
     /// Creates a pipe, closed on exec.
     public static func pipe(
         nonblocking: Bool
     ) throws(SystemError) -> (readEnd: FileDescriptor, writeEnd: FileDescriptor) {
-        var pair: (Int32, Int32) = (-1, -1)
-        let flags = nonblocking ? O_CLOEXEC | O_NONBLOCK : O_CLOEXEC
-        try systemCall("pipe2") {
-            withUnsafeMutableBytes(of: &pair) {
-                clinux_pipe2($0.assumingMemoryBound(to: Int32.self).baseAddress, flags)
-            }
-        }
-        return (FileDescriptor(rawValue: pair.0), FileDescriptor(rawValue: pair.1))
+        try pair("pipe") { BackEnd.pipe($0, nonblocking: nonblocking) }
+    }
+
+    /// Makes a system call that creates two descriptors.
+    static func pair(
+        _ name: StaticString, _ create: (UnsafeMutablePointer<Int32>) -> Int32
+    ) throws(SystemError) -> (FileDescriptor, FileDescriptor) {
+        var numbers: [Int32] = [-1, -1]
+        try systemCall(name) { create(&numbers) }
+        return (FileDescriptor(rawValue: numbers[0]), FileDescriptor(rawValue: numbers[1]))
     }
 }

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import CSwiftRaftLinux
-internal import Glibc
+internal import CSwiftRaftPOSIX
 
 /// A number the kernel gave for an open file, socket or pipe.
 ///
@@ -53,7 +52,8 @@ extension FileDescriptor {
     public func read(into buffer: UnsafeMutableRawBufferPointer) throws(SystemError) -> ReadResult {
         precondition(!buffer.isEmpty, "read into an empty buffer cannot tell the end of the file")
         let count = try nonblockingCall("read", subject) {
-            Glibc.read(rawValue, buffer.baseAddress, buffer.count)
+            CSwiftRaftPOSIX.read(
+                rawValue, buffer.baseAddress, min(buffer.count, maximumTransferBytes))
         }
         guard let count else { return .wouldBlock }
         return count == 0 ? .endOfFile : .bytes(count)
@@ -71,6 +71,7 @@ extension FileDescriptor {
         throws(SystemError) -> WriteResult
     {
         var pieces: (iovec, iovec) = (iovec(first), iovec(second))
+        guard first.count + second.count <= maximumTransferBytes else { return try write(first) }
         let count: Int? = try nonblockingCall("write", subject) {
             withUnsafeMutableBytes(of: &pieces) { list in
                 var message: msghdr = msghdr()
@@ -88,11 +89,12 @@ extension FileDescriptor {
     /// `Signals.ignoreBrokenPipe()`.
     public func write(_ buffer: UnsafeRawBufferPointer) throws(SystemError) -> WriteResult {
         if buffer.isEmpty { return .bytes(0) }
+        let size: Int = min(buffer.count, maximumTransferBytes)
         let count = try nonblockingCall("write", subject) {
             // For a socket, this is write(2) without the signal.
-            let sent = send(rawValue, buffer.baseAddress, buffer.count, Int32(MSG_NOSIGNAL))
-            guard sent == -1, errno == ENOTSOCK else { return sent }
-            return Glibc.write(rawValue, buffer.baseAddress, buffer.count)
+            let sent = send(rawValue, buffer.baseAddress, size, Int32(MSG_NOSIGNAL))
+            guard sent == -1, lastErrno == ENOTSOCK else { return sent }
+            return CSwiftRaftPOSIX.write(rawValue, buffer.baseAddress, size)
         }
         return count.map { .bytes($0) } ?? .wouldBlock
     }
@@ -107,26 +109,26 @@ extension FileDescriptor {
 
     /// Gives the descriptor back; using or closing it afterwards is a programming error.
     public func close() {
-        // After EINTR or EIO the descriptor is gone on Linux: repeating could close someone else's.
-        let result = Glibc.close(rawValue)
+        // After EINTR or EIO the descriptor is gone: repeating could close someone else's.
+        let result = CSwiftRaftPOSIX.close(rawValue)
         precondition(
-            result == 0 || errno != EBADF,
+            result == 0 || lastErrno != EBADF,
             "descriptor \(rawValue) was closed twice, or was never open")
     }
 
     /// Makes the descriptor blocking or non-blocking.
     public func setNonblocking(_ nonblocking: Bool) throws(SystemError) {
-        let old = try systemCall("fcntl", subject) { clinux_get_status_flags(rawValue) }
+        let old = try systemCall("fcntl", subject) { cposix_fcntl(rawValue, F_GETFL, 0) }
         let new = nonblocking ? old | O_NONBLOCK : old & ~O_NONBLOCK
         if new != old {
-            try systemCall("fcntl", subject) { clinux_set_status_flags(rawValue, new) }
+            try systemCall("fcntl", subject) { cposix_fcntl(rawValue, F_SETFL, new) }
         }
     }
 
     /// Says whether programs started from this process keep the descriptor.
     public func setCloseOnExec(_ closes: Bool) throws(SystemError) {
         try systemCall("fcntl", subject) {
-            clinux_set_descriptor_flags(rawValue, closes ? FD_CLOEXEC : 0)
+            cposix_fcntl(rawValue, F_SETFD, closes ? FD_CLOEXEC : 0)
         }
     }
 
@@ -143,11 +145,14 @@ extension FileDescriptor {
             let timeout = timeoutMilliseconds < 0 ? -1 : Int32(clamping: left)
             var entry = pollfd(fd: rawValue, events: interest.pollEvents, revents: 0)
             let count = poll(&entry, 1, timeout)
-            precondition(entry.revents & Int16(POLLNVAL) == 0, "\(self) is not open")
-            if count > 0 { return ReadyEvents(poll: entry.revents) }
+            if count > 0 {
+                let events: Int16 = cposix_ready_events(entry)
+                precondition(events & Int16(POLLNVAL) == 0, "\(self) is not open")
+                return ReadyEvents(poll: events)
+            }
             if count == 0 && timeoutMilliseconds >= 0 && left <= UInt64(Int32.max) { return [] }
-            guard count == 0 || errno == EINTR else {
-                throw SystemError(call: "poll", errno: errno, subject: subject)
+            guard count == 0 || lastErrno == EINTR else {
+                throw SystemError(call: "poll", errno: lastErrno, subject: subject)
             }
         }
     }
@@ -157,8 +162,7 @@ extension FileDescriptor {
 
     /// What the kernel calls this descriptor (a path, `socket:[…]`): for error messages only.
     var subject: String {
-        let target = try? Files.readLink("/proc/self/fd/\(rawValue)")
-        return target ?? description
+        (try? pathFromSystem("readlink") { cposix_descriptor_path(rawValue, $0) }) ?? description
     }
 }
 

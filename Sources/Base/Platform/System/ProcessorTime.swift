@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Glibc
+internal import CSwiftRaftPOSIX
 
 /// The CPU time that has been used, in microseconds.
 package struct ProcessorTime {
@@ -9,6 +9,7 @@ package struct ProcessorTime {
         case process = 0
         /// The child processes that have ended.
         case children = -1
+        /// The portable back end reports all of it as user time.
         case callingThread = 1
     }
 
@@ -17,10 +18,9 @@ package struct ProcessorTime {
 
     package init(of scope: Scope) {
         func microseconds(_ time: timeval) -> UInt64 {
-            UInt64(clamping: time.tv_sec * 1_000_000 + time.tv_usec)
+            UInt64(clamping: time.tv_sec * 1_000_000 + Int(time.tv_usec))
         }
-        var usage: rusage = rusage()
-        _ = getrusage(scope.rawValue, &usage)
+        let usage: rusage = BackEnd.usage(of: scope)
         (user, system) = (microseconds(usage.ru_utime), microseconds(usage.ru_stime))
     }
 }

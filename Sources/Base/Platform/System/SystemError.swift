@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import CSwiftRaftLinux
-internal import Glibc
+internal import CSwiftRaftPOSIX
 
 /// A system call that failed: which one, on what, and why.
 ///
@@ -31,14 +30,12 @@ public struct SystemError: Error, Hashable, Sendable, CustomStringConvertible {
 
     /// The symbolic name of an error number, such as `ENOSPC`.
     public static func name(of errno: Int32) -> String {
-        guard let name = clinux_error_name(errno) else { return "errno \(errno)" }
-        return String(cString: name)
+        BackEnd.errorName(errno) ?? "errno \(errno)"
     }
 
     /// The system's English text for an error number, such as `No space left on device`.
     public static func text(of errno: Int32) -> String {
-        guard let text = clinux_error_text(errno) else { return "Unknown error" }
-        return String(cString: text)
+        BackEnd.errorText(errno) ?? "Unknown error"
     }
 }
 

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import CSwiftRaftLinux
-internal import Glibc
+internal import CSwiftRaftPOSIX
 
 /// Unpredictable bytes from the kernel, for seeds and identifiers.
 ///
@@ -32,9 +31,10 @@ public enum SystemRandom {
         var rest = buffer[...]
         while !rest.isEmpty {
             let part = UnsafeMutableRawBufferPointer(rebasing: rest)
-            let count = getrandom(part.baseAddress, part.count, 0)
+            let count = BackEnd.readRandom(into: part)
             // Without entropy nothing safe can be started; no caller could do anything about it.
-            precondition(count > 0 || errno == EINTR, "getrandom failed with errno \(errno)")
+            precondition(
+                count > 0 || lastErrno == EINTR, "cannot get random bytes: errno \(lastErrno)")
             if count > 0 { rest = rest.dropFirst(count) }
         }
     }

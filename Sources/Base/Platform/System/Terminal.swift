@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import CSwiftRaftLinux
-internal import Glibc
+internal import CSwiftRaftPOSIX
 
 /// A terminal that hands over each key as it is pressed, Ctrl-C too, and shows none by itself.
 public struct KeyMode: Sendable {
@@ -30,7 +29,7 @@ extension FileDescriptor {
     /// How many columns and rows the terminal has; 80 and 24 if it does not know.
     public var terminalSize: (columns: Int, rows: Int) {
         var (columns, rows): (Int32, Int32) = (0, 0)
-        clinux_terminal_size(rawValue, &columns, &rows)
+        cposix_terminal_size(rawValue, &columns, &rows)
         return (columns > 0 ? Int(columns) : 80, rows > 0 ? Int(rows) : 24)
     }
 
@@ -44,8 +43,8 @@ extension FileDescriptor {
             if let place = entries.firstIndex(where: { $0.revents != 0 }), count > 0 {
                 return place
             }
-            guard count >= 0 || errno == EINTR else {
-                throw SystemError(call: "poll", errno: errno)
+            guard count >= 0 || lastErrno == EINTR else {
+                throw SystemError(call: "poll", errno: lastErrno)
             }
         }
     }

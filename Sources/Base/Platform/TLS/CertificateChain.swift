@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Glibc
+internal import CSwiftRaftPOSIX
 
 /// A context's own certificate and its issuers, as a peer with the same CA file would verify them now.
 struct CertificateChain {

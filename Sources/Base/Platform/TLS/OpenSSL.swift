@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Glibc
+internal import CSwiftRaftPOSIX
 
 /// The functions of the system's OpenSSL that TLS needs, found when the first one is wanted.
 ///
@@ -108,7 +108,7 @@ final class OpenSSL: @unchecked Sendable {
     static let hostFlags: UInt32 = 0x20
 
     /// The system's, or why there is none.
-    static let system = Result { () throws(TLSError) in try OpenSSL("libssl.so.3") }
+    static let system = Result { () throws(TLSError) in try OpenSSL(CPOSIX_OPENSSL_LIBRARY) }
 
     /// Looks everything up.
     /// - Parameter library: Its name, as the system's loader finds it.
@@ -116,7 +116,7 @@ final class OpenSSL: @unchecked Sendable {
         guard let handle = dlopen(library, RTLD_NOW) else {
             let reason = dlerror().map { String(cString: $0) } ?? "cannot load the library"
             throw TLSError(
-                "TLS needs OpenSSL 3 (\(reason)): install the package libssl3 or openssl-libs")
+                "TLS needs OpenSSL 3 (\(reason)): \(CPOSIX_OPENSSL_ADVICE)")
         }
         // What libssl needs of libcrypto is found through it.
         func find<Function>(_ name: String) throws(TLSError) -> Function {

@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import CSwiftRaftLinux
-internal import Glibc
 
 /// The blocks of a PEM file, whatever its encoding, indentation and line breaks.
 ///
@@ -86,16 +84,8 @@ struct PEMFile {
     func withStandardPath<Result>(_ body: (String) -> Result) -> Result {
         let standard = standardForm
         guard standard != contents else { return body(path) }
-        let number = clinux_memfd_create("pem")
-        guard number >= 0 else { return body(path) }
-        let copy = FileDescriptor(rawValue: number)
-        defer { copy.close() }
-        let copyPath = "/proc/self/fd/\(number)"
-        // In a sandbox without /proc, OpenSSL gets the file as it is.
-        guard (try? Files.pwrite(copy, standard, at: 0)) != nil, access(copyPath, R_OK) == 0 else {
-            return body(path)
-        }
-        return body(copyPath)
+        // In a sandbox without such files, OpenSSL gets the file as it is.
+        return BackEnd.withMemoryFile(standard, body) ?? body(path)
     }
 
     private var standardForm: [UInt8] {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Glibc
+internal import CSwiftRaftPOSIX
 
 /// Decides whether peers and clients could connect with new TLS files, before those replace the current ones.
 ///

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import CSwiftRaftLinux
-internal import Glibc
+internal import CSwiftRaftPOSIX
 
 /// The socket beneath a session, as OpenSSL's side knows it.
 struct TLSLink {
@@ -44,7 +43,7 @@ struct TLSLink {
                 link.pointee.hasEnded = true
                 return 0
             }
-            let code = Glibc.errno
+            let code = lastErrno
             if code == EINTR { continue }
             if code == EAGAIN {
                 openSSL.setFlags(transport, readFlags)
@@ -58,10 +57,10 @@ struct TLSLink {
     static let send: OpenSSL.Transfer = { transport, buffer, count in
         guard let (openSSL, link) = of(transport) else { return -1 }
         while true {
-            let sent = Glibc.send(
+            let sent = CSwiftRaftPOSIX.send(
                 link.pointee.descriptor, buffer, Int(count), Int32(MSG_NOSIGNAL))
             if sent >= 0 { return Int32(sent) }
-            let code = Glibc.errno
+            let code = lastErrno
             if code == EINTR { continue }
             if code == EAGAIN {
                 openSSL.setFlags(transport, writeFlags)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Glibc
+internal import CSwiftRaftPOSIX
 
 /// Whether a side that is connected to wants to see the other's certificate.
 public enum CertificateDemand: Sendable {
@@ -179,7 +179,7 @@ final class TLSSession {
             case .ended:
                 guard count > 0 else { return .endOfFile }
                 // The loop tells again that the socket has something to say: its end.
-                _ = Glibc.shutdown(link.pointee.descriptor, Int32(SHUT_RD))
+                _ = CSwiftRaftPOSIX.shutdown(link.pointee.descriptor, Int32(SHUT_RD))
                 return .bytes(count)
             case .failed(let error): throw error
             }

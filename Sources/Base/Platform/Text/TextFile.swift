@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Glibc
+internal import CSwiftRaftPOSIX
 
 /// The text of a small file that a person wrote, in whichever Unicode encoding the editor chose.
 public struct TextFile: Sendable {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Glibc
+internal import CSwiftRaftPOSIX
 
 /// A mutual exclusion lock over `pthread_mutex_t`, not recursive.
 ///
@@ -56,11 +56,7 @@ struct Condition: ~Copyable, @unchecked Sendable {
     init() {
         condition = .allocate(capacity: 1)
         condition.initialize(to: pthread_cond_t())
-        var attributes = pthread_condattr_t()
-        pthread_condattr_init(&attributes)
-        defer { pthread_condattr_destroy(&attributes) }
-        pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC)
-        let code = pthread_cond_init(condition, &attributes)
+        let code: Int32 = cposix_condition_init(condition)
         precondition(code == 0, "pthread_cond_init: \(SystemError.name(of: code))")
     }
 
@@ -79,12 +75,8 @@ struct Condition: ~Copyable, @unchecked Sendable {
 
     /// As `wait(_:)`, but also returns after a timeout, which is cut to an hour.
     borrowing func wait(_ lock: borrowing Lock, nanoseconds: UInt64) {
-        var end = timespec()
-        clock_gettime(CLOCK_MONOTONIC, &end)
-        let total = end.tv_nsec + Int(min(nanoseconds, 3_600_000_000_000))
-        end.tv_sec += total / 1_000_000_000
-        end.tv_nsec = total % 1_000_000_000
-        let code = pthread_cond_timedwait(condition, lock.mutex, &end)
+        let code: Int32 = cposix_condition_wait(
+            condition, lock.mutex, Int64(min(nanoseconds, 3_600_000_000_000)))
         precondition(
             code == 0 || code == ETIMEDOUT, "pthread_cond_timedwait: \(SystemError.name(of: code))")
     }

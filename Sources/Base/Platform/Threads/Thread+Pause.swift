@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Glibc
+internal import CSwiftRaftPOSIX
 
 extension Thread {
     /// Blocks the current thread. A signal handler can end the pause early.

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import CSwiftRaftLinux
-internal import Glibc
+internal import CSwiftRaftPOSIX
 
 /// Owned operating system threads.
 public enum Thread {
@@ -13,15 +12,9 @@ public enum Thread {
     ///
     /// Traps if the system has no room for another thread: no program of ours can go on without.
     public static func spawn(name: String, body: @escaping @Sendable () -> Void) {
-        var attributes = pthread_attr_t()
-        pthread_attr_init(&attributes)
-        defer { pthread_attr_destroy(&attributes) }
-        pthread_attr_setdetachstate(&attributes, Int32(PTHREAD_CREATE_DETACHED))
-        // The default follows `ulimit -s`, and is only 2 MiB if that is unlimited. Input that is nested up to a limit
-        // must fit on every machine.
-        var stackBytes: Int = 0
-        pthread_attr_getstacksize(&attributes, &stackBytes)
-        pthread_attr_setstacksize(&attributes, max(stackBytes, 8 << 20))
+        // The default follows `ulimit -s`, and is only 2 MiB if that is unlimited, or 512 KiB on macOS. Input that
+        // is nested up to a limit must fit on every machine.
+        let leastStackBytes: Int = 8 << 20
 
         var blocked = SignalSet.allAsynchronous.set
         var previous = sigset_t()
@@ -29,9 +22,8 @@ public enum Thread {
         defer { pthread_sigmask(SIG_SETMASK, &previous, nil) }
 
         let start = Unmanaged.passRetained(Start(name: name, body: body))
-        var thread = pthread_t()
-        let code = pthread_create(
-            &thread, &attributes,
+        let code = cposix_start_thread(
+            leastStackBytes,
             { argument in
                 if let argument { Thread.enter(argument) }
                 return nil
@@ -45,9 +37,7 @@ public enum Thread {
 
     /// Names the calling thread; cut to 15 bytes.
     public static func setCurrentName(_ name: String) {
-        _ = String(decoding: name.utf8.prefix(15), as: UTF8.self).withCString {
-            clinux_setname(pthread_self(), $0)
-        }
+        cposix_name_thread(String(decoding: name.utf8.prefix(15), as: UTF8.self))
     }
 
     private static func enter(_ argument: UnsafeMutableRawPointer) {
