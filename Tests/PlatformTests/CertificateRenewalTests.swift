@@ -5,7 +5,7 @@ import Fuzzing
 import SwiftRaftPlatform
 import Testing
 
-@Suite(.openSSL, .timeLimit(.minutes(2))) struct CertificateRenewalTests {
+@Suite(.needsOpenSSL, .timeLimit(.minutes(2))) struct CertificateRenewalTests {
     /// `issue NAME ISSUER [EXTENSION]` and `authority NAME ISSUER`. Variables override the dates, names and curve.
     private static let functions = """
         printf '%s\\n' '[ca]' default_ca=c '[c]' database=issued new_certs_dir=. rand_serial=yes \

@@ -137,7 +137,8 @@ import Testing
         }
     }
 
-    @Test(.portableBackEnd) func `no descriptor is created while a child is started`() async throws {
+    @Test(.portableBackEnd) func `no descriptor is created while a child is started`() async throws
+    {
         try await onThread {
             let (isRunning, isCreated) = (Gate(), Gate())
             let (idle, other) = try TCP.socketPair()

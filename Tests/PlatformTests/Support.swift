@@ -16,10 +16,6 @@ extension Trait where Self == ConditionTrait {
     static var portableBackEnd: Self {
         .enabled("needs the portable back end") { BackEnd.isPortable }
     }
-
-    static var openSSL: Self {
-        .enabled("needs OpenSSL 3") { !isDarwin || (try? OpenSSL.system.get()) != nil }
-    }
 }
 
 /// Runs a blocking body on a thread of its own: tests must not block the cooperative pool.

@@ -6,7 +6,7 @@ import Testing
 
 @testable import SwiftRaftPlatform
 
-@Suite(.openSSL, .timeLimit(.minutes(2))) struct `TLS` {
+@Suite(.needsOpenSSL, .timeLimit(.minutes(2))) struct `TLS` {
     /// Sends back what it gets.
     private final class Echo: IOHandler {
         let loop: EventLoop
