@@ -86,6 +86,9 @@ def complete(options: argparse.Namespace) -> None:
         expect(shutil.which(options.upgrade_from), f"{options.upgrade_from} is not a program")
     else:
         options.upgrade_from = str(releases.older_program(releases.LAST_RELEASE))
+    if other := options.mixed_with:
+        expect(not is_redis, "--mixed-with needs kvd")
+        expect(shutil.which(other), f"{other} is not a program")
     binary("kvcli")
 
 
@@ -157,6 +160,7 @@ def add_options(parser: argparse.ArgumentParser) -> None:
         text = f"comma-separated, from: {', '.join(known)} (default: all)"
         add(option, type=names_among(known), metavar="LIST", help=text)
     add("--upgrade-from", metavar="KVD", help="the older binary (default: build the last release)")
+    add("--mixed-with", metavar="KVD", help="another build of this version, for members 2 and 4")
     add("--report", type=Path, metavar="DIR", help="default: a new temporary directory")
     add("--recheck", type=Path, metavar="DIR", help="only check the histories of an earlier run")
     add("--self-test", action="store_true", help="only test the checkers")

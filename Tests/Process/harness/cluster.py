@@ -8,6 +8,7 @@ import shutil
 import signal
 import socket
 import subprocess
+import sys
 import tempfile
 import time
 from pathlib import Path
@@ -16,7 +17,9 @@ import environment
 import wire
 from process_state import is_stopped
 
-environment.require_tools("setpriv")
+# Only the test of the README's commands runs on macOS, and it starts no Member.
+if sys.platform == "linux":
+    environment.require_tools("setpriv")
 
 #: Set this variable to run a script with that many I/O threads in every member.
 IO_THREADS = "KVD_IO_THREADS"

@@ -71,8 +71,9 @@ class Reader:
         shim = self.folder / "bin" / "swift"
         shim.parent.mkdir()
         scratch = environment.REPOSITORY / os.environ.get("CI_SCRATCH", ".build")
+        back_end = f"export SWIFT_RAFT_PORTABLE={os.environ.get('SWIFT_RAFT_PORTABLE', '')}"
         shim.write_text(
-            f'#!/bin/sh\ncommand=$1\nshift\nexec "{shutil.which("swift")}" "$command" '
+            f'#!/bin/sh\n{back_end}\ncommand=$1\nshift\nexec "{shutil.which("swift")}" "$command" '
             f'--package-path "{environment.REPOSITORY}" --scratch-path "{scratch}" "$@"\n'
         )
         shim.chmod(0o755)

@@ -59,7 +59,10 @@ class Terminal:
         """Takes in what was printed; False once the program has closed the terminal."""
         if select.select([self.fd], [], [], 0.02)[0]:
             try:
-                self.text += os.read(self.fd, 65536).decode(errors="replace")
+                printed = os.read(self.fd, 65536)
             except OSError:
                 return False
+            self.text += printed.decode(errors="replace")
+            # On macOS, a closed terminal gives no bytes instead of an error.
+            return bool(printed)
         return True

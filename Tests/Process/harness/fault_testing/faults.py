@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 import wire
-from cluster import binary, wait_until
+from cluster import wait_until
 from namespaces import Network
 from partition_shapes import FAULTS as PARTITIONS
 from partition_shapes import between
@@ -207,7 +207,7 @@ def upgrade(round: Round) -> Iterator[str]:
         for node in nodes:
             node.terminate()
             if upgraded:
-                node.install(binary("kvd"))
+                node.install(node.program)
             node.start()
             wait_until(f"{node.host} listens", lambda node=node: _listens(node), 60, interval=0.1)
         yield f"{'upgrade' if upgraded else 'restart'} of {hosts(nodes)}"

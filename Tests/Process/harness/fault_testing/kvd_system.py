@@ -2,6 +2,7 @@
 """Five kvd members in network namespaces."""
 
 import argparse
+import itertools
 import random
 import shutil
 import time
@@ -29,8 +30,10 @@ RECOVERY_SECONDS = 90
 class KvdNode:
     """A machine. The member on it changes when the machine loses its data or is removed."""
 
-    def __init__(self, member: Member) -> None:
+    def __init__(self, member: Member, program: str) -> None:
         self.member = member
+        #: The kvd that the machine runs once it is upgraded.
+        self.program = program
         self.host: str = member.host
         variables = member.environment
         self.clock = WallClock(member)
@@ -44,7 +47,7 @@ class KvdNode:
 
     @property
     def is_upgraded(self) -> bool:
-        return self.member.command[-1] == binary("kvd")
+        return self.member.command[-1] == self.program
 
     def install(self, program: str) -> None:
         self.member.command[-1] = program
@@ -71,13 +74,14 @@ class Kvd:
         self._cluster = cluster
         self._is_cold = options.cold
         network.take_in(cluster)
-        self.nodes = [KvdNode(member) for member in cluster.members]
+        programs = itertools.cycle([binary("kvd"), options.mixed_with or binary("kvd")])
+        self.nodes = [KvdNode(member, next(programs)) for member in cluster.members]
         settings = {"KVD_LEASES": str(options.leases == "on").lower(), "KVD_SNAPSHOT_LOG": "1mi"}
         if options.cold:
             settings |= {RESIDENT_MEMORY: "256mi", VALUE_CACHE: "0"}
         for node in self.nodes:
             node.member.environment |= settings
-            node.install(options.upgrade_from or binary("kvd"))
+            node.install(options.upgrade_from or node.program)
 
     def start(self) -> None:
         self._cluster.start(RECOVERY_SECONDS)
@@ -124,7 +128,7 @@ class Kvd:
         shutil.rmtree(node.member.data)
         others = (other.member.peer_address for other in self.nodes if other is not node)
         node.member.contacts = ",".join(others)
-        node.install(binary("kvd"))
+        node.install(node.program)
         node.start()
 
     def wait_healthy(self) -> None:

@@ -1,0 +1,1 @@
+../harness/_harness.py
