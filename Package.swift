@@ -250,7 +250,7 @@ let programs: [Target] = [
             "SwiftRaftAdmin", "SwiftRaftTransfer", "SwiftRaftLineEditor", "Linearizability",
             "KVArchive",
             "KVShipping", "KVClient", "KVStateMachine", "Raft", "RESP", "SwiftRaftJSON",
-            "SwiftRaftNumerics", "SwiftRaftObjectStore", "SwiftRaftPlatform",
+            "SwiftRaftNumerics", "SwiftRaftObjectStore", "SwiftRaftPlatform", "SwiftRaftSupport",
         ]),
 ]
 
