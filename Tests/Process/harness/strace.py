@@ -55,11 +55,11 @@ class Tracer:
     """strace on all threads of a running process."""
 
     def __init__(self, pid, folder, name, delay_sync=None, calls=_CALLS, delay_reads=None,
-                 delay_renames=None):
-        """`delay_sync`: so many microseconds are added to the beginning of every fdatasync. `delay_reads`: of every
+                 delay_renames=None, syncs="fdatasync"):
+        """`delay_sync`: so many microseconds are added to the beginning of each of `syncs`. `delay_reads`: of every
         file read, and reads that must not block find nothing in the page cache."""
         self.prefix = Path(folder) / f"trace-{name}"
-        more = [f"--inject=fdatasync:delay_enter={delay_sync}"] if delay_sync else []
+        more = [f"--inject={syncs}:delay_enter={delay_sync}"] if delay_sync else []
         if delay_reads:
             calls = "pread64,preadv,preadv2"
             more = [f"--inject=pread64,preadv:delay_enter={delay_reads}", "--inject=preadv2:error=EAGAIN"]

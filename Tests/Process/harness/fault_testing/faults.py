@@ -115,11 +115,13 @@ def clock(round: Round) -> Iterator[str]:
 def stall(round: Round) -> Iterator[str]:
     if nodes := round.claim(round.random.choice([1, 1, 2, 3])):
         seconds = round.random.choice([0.2, 1, 600])
+        # The portable back end calls only fsync.
+        syncs = "fdatasync,fsync"
         tracers = [
-            Tracer(node.pid, round.folder, node.host, int(seconds * 1e6), calls="fdatasync")
+            Tracer(node.pid, round.folder, node.host, int(seconds * 1e6), syncs, syncs=syncs)
             for node in nodes
         ]
-        yield f"each fdatasync of {hosts(nodes)} takes up to {seconds} s"
+        yield f"each sync of {hosts(nodes)} takes up to {seconds} s"
         for tracer in tracers:
             tracer.stop()
 
