@@ -10,7 +10,8 @@ replies of the two servers differ in shape. The ratios are targets.
 # topic = "benchmarks"
 # tier = "release"
 # needs = ["binaries", "micromamba"]
-# seconds = 820
+# seconds = 1100
+# timeout = 2700
 # timed = true
 
 import argparse
@@ -40,6 +41,8 @@ PAGE = environment.REPOSITORY / "docs/benchmarks/every-command.md"
 MOST_CALLS, MOST_BYTES, MOST_REPLY_ELEMENTS, MOST_SECONDS = 400, 1 << 20, 10_000, 0.02
 UNPIPELINED_CALLS = 10
 PASSES = 3
+#: A call whose first series of turns gives a ratio in this range gets more series, and all count.
+NEAR_LIMIT, EXTRA_SERIES = (2, 5), 3
 #: The replies of these groups describe the server, so only their types must agree.
 FREE_FORM_GROUPS = ("server", "connection", "cluster")
 
@@ -175,6 +178,10 @@ class Measurement:
             tuple(replace(turn, replies=[]) for turn in taken) for taken in zip(*turns, strict=True)
         )
 
+    def is_near_limit(self, first_turns: int) -> bool:
+        ours, *others = map(list, zip(*self.rounds[:first_turns], strict=True))
+        return any(NEAR_LIMIT[0] < median_ratio(ours, theirs) < NEAR_LIMIT[1] for theirs in others)
+
     def row(self) -> Row:
         batch, calls = self.batch, len(self.batch.calls)
         ours, *others = map(list, zip(*self.rounds, strict=True))
@@ -196,26 +203,26 @@ def measure(servers_of: dict[str, list[Server]], turns: int) -> tuple[list[Row],
     only milliseconds, so a single disturbance of the machine could distort all of them.
     """
     measurements: dict[str, list[Measurement]] = {}
-    rows: list[Row] = []
     problems: list[str] = []
     passes = min(PASSES, turns)
-    for number, name in itertools.product(range(passes), servers_of):
+    for number, name in itertools.product(range(passes * (1 + EXTRA_SERIES)), servers_of):
         if name in problems:
             continue
         servers = servers_of[name]
         command = servers[0].table[name]
+        series, first = divmod(number, passes)
         try:
             if name not in measurements:
                 planned = batches(command, servers[0])
                 measurements[name] = [Measurement(command, batch, servers) for batch in planned]
             for measurement in measurements[name]:
-                measurement.add_turns(range(number, turns, passes))
-            if number == passes - 1:
-                rows += [measurement.row() for measurement in measurements.pop(name)]
+                if series == 0 or measurement.is_near_limit(turns):
+                    measurement.add_turns(range(first, turns, passes))
         except Unsuitable as reason:
             problems.append(name)
+            measurements.pop(name, None)
             say(f"cannot measure {name}: {reason}")
-    return rows, problems
+    return [one.row() for some in measurements.values() for one in some], problems
 
 
 def start_servers(stack: ExitStack, modules: list[Path]) -> list[Server]:
@@ -291,4 +298,4 @@ def options(parser: argparse.ArgumentParser) -> None:
 
 
 if __name__ == "__main__":
-    run(__doc__, body, options, limit=1800)
+    run(__doc__, body, options, limit=2700)
