@@ -157,7 +157,7 @@
     @unsafe private func freeLarge(_ block: UnsafeMutableRawPointer, _ bytes: Int) {
         largeBytes -= bytes
         if idleLargeBytes + bytes > idleLargeBytesLimit {
-            unsafe SystemPages.discard(block, bytes)
+            unsafe SystemPages.adviseUnused(block, bytes)
         } else {
             idleLargeBytes += bytes
         }

@@ -19,9 +19,14 @@ enum SystemPages {
         unsafe cpages_unmap(start, bytes)
     }
 
-    /// Returns the physical memory of the whole pages within a range. The range stays usable, but its contents are lost.
+    /// Returns the physical memory of the whole pages within a part of a mapping. It stays usable, but its contents are lost.
     @unsafe static func discard(_ start: UnsafeMutableRawPointer, _ bytes: Int) {
         unsafe cpages_discard(start, bytes)
+    }
+
+    /// The same for a block that is about to go back to malloc.
+    @unsafe static func adviseUnused(_ start: UnsafeMutableRawPointer, _ bytes: Int) {
+        unsafe cpages_advise_unused(start, bytes)
     }
 
     /// Asks for huge pages for an allocation that is large enough to have its own mapping.

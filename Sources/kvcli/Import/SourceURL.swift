@@ -30,6 +30,11 @@ struct SourceURL: Equatable {
             .map { EndpointList.percentDecoded($0) ?? Array($0.utf8) }
             rest = rest[at...].dropFirst()
         }
+        if rest.hasSuffix(":") { rest.removeLast() }
+        // The zone of an IPv6 address follows `%25`.
+        if let bytes = EndpointList.percentDecoded(rest) {
+            rest = String(decoding: bytes, as: UTF8.self)[...]
+        }
         let hasPort: Bool = rest.contains(":") && !rest.hasSuffix("]")
         let address: String = hasPort ? String(rest) : "\(rest):6379"
         do throws(AddressError) { try SocketAddress.check(address) } catch { return nil }

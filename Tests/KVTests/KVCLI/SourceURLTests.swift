@@ -8,6 +8,8 @@ import Testing
     @Test(arguments: [
         ("redis://old", "plain old:6379 default -"),
         ("rediss://old:7000/", "tls old:7000 default -"),
+        ("redis://old:", "plain old:6379 default -"),
+        ("redis://%6Fld", "plain old:6379 default -"),
         ("redis://[::1]", "plain [::1]:6379 default -"),
         ("redis://ann@[::1]:7", "plain [::1]:7 ann -"),
         ("redis://:secret@old", "plain old:6379 default secret"),

@@ -29,12 +29,14 @@ void *cpages_map(long count) { return map(0, (size_t)count, 0); }
 
 void cpages_unmap(void *start, long count) { munmap(start, (size_t)count); }
 
-#ifdef LINUX_BACK_END
-
-void cpages_discard(void *start, long count) {
+void cpages_advise_unused(void *start, long count) {
     range pages = whole_pages(start, count);
     if (pages.count > 0) madvise(pages.start, pages.count, MADV_DONTNEED);
 }
+
+#ifdef LINUX_BACK_END
+
+void cpages_discard(void *start, long count) { cpages_advise_unused(start, count); }
 
 void cpages_prefer_huge(void *start, long count) {
     range pages = whole_pages(start, count);

@@ -23,11 +23,20 @@ struct VectorFormat {
             switch self {
             case .float32: Float(bitPattern: UInt32(truncatingIfNeeded: bits))
             case .float64: Float(Double(bitPattern: bits))
-            case .float16: Float(Float16(bitPattern: UInt16(truncatingIfNeeded: bits)))
+            case .float16: Self.widen(half: UInt32(truncatingIfNeeded: bits))
             case .bfloat16: Float(bitPattern: UInt32(truncatingIfNeeded: bits << 16))
             case .int8: Float(Int8(truncatingIfNeeded: bits))
             case .uint8: Float(UInt8(truncatingIfNeeded: bits))
             }
+        }
+
+        /// Converts a half-precision number exactly. Swift has no `Float16` on an Intel Mac.
+        private static func widen(half: UInt32) -> Float {
+            let shifted: UInt32 = (half & 0x7FFF) << 13
+            let magnitude: Float =
+                half & 0x7C00 == 0x7C00
+                ? Float(bitPattern: 0x7F80_0000 | shifted) : Float(bitPattern: shifted) * 0x1p112
+            return half & 0x8000 == 0 ? magnitude : -magnitude
         }
     }
 

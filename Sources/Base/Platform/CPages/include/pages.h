@@ -13,7 +13,11 @@ void *_Nullable cpages_map(long count);
 void cpages_unmap(void *_Nonnull start, long count);
 
 /// Returns the physical memory of the whole pages within a range to the kernel. Their contents are lost.
+/// The range must come from `cpages_map`.
 void cpages_discard(void *_Nonnull start, long count);
+
+/// The same for memory that malloc owns. Outside Linux it is only a hint.
+void cpages_advise_unused(void *_Nonnull start, long count);
 
 /// Asks for huge pages within a range, which take less time to touch and to free. Only the Linux back end has them.
 void cpages_prefer_huge(void *_Nonnull start, long count);
