@@ -27,6 +27,9 @@ static const uint64_t cposix_most_descriptors = OPEN_MAX;
 // A thread's guard page causes a protection fault.
 static const int cposix_overflow_signal = SIGBUS;
 
+// On Arm, a trap has the code 0, so only the sender tells it from a signal that was sent.
+static inline _Bool cposix_was_sent(const siginfo_t *info) { return info->si_pid != 0; }
+
 static const int cposix_keepalive_idle = TCP_KEEPALIVE;
 
 static inline int cposix_limit_retransmission(int fd, int64_t seconds) {

@@ -25,6 +25,9 @@ static const uint64_t cposix_most_descriptors = UINT64_MAX;
 /// The signal for a thread whose stack has overflowed.
 static const int cposix_overflow_signal = SIGSEGV;
 
+/// True if a process has sent the signal, and false if an instruction has caused it.
+static inline _Bool cposix_was_sent(const siginfo_t *info) { return info->si_code <= 0; }
+
 /// The TCP option for the seconds of silence before the first keepalive probe.
 static const int cposix_keepalive_idle = TCP_KEEPIDLE;
 

@@ -147,9 +147,6 @@ static inline void cposix_handle_fault(int number, void (*handler)(int, siginfo_
 
 static inline void *cposix_handler_address(struct sigaction action) { return (void *)action.sa_sigaction; }
 
-/// True if a process has sent the signal, and false if an instruction has caused it.
-static inline _Bool cposix_was_sent(const siginfo_t *info) { return info->si_code <= 0 || info->si_code == SI_USER; }
-
 static inline pid_t cposix_sender(const siginfo_t *info) { return info->si_pid; }
 
 // Child processes
