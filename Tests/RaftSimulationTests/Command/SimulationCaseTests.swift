@@ -108,7 +108,9 @@ import Testing
             }
             let changed = try #require(others.first, "no other value for \(field.name)")
             #expect(changed.fieldsOfItsOwn.map(\.name) == [field.name])
-            let labels = field.name.split(separator: ".").map(String.init)
+            // Cases store this property under its name in release 0.4.0.
+            let path = field.name + (field.name == "member.clockOffset" ? "Milliseconds" : "")
+            let labels = path.split(separator: ".").map(String.init)
             let value = labels.reduce(changed as Any) { value, label in
                 Mirror(reflecting: value).children.first { $0.label == label }?.value ?? value
             }
