@@ -63,12 +63,27 @@ extension DatabaseRecord {
 /// The file of a ``SimulatedDatabase``: a sequence of records, each with its length and CRC32C, and padded to a sector.
 ///
 /// A commit appends a record and does not sync. The first record that is not intact ends the file. So a commit is
-/// atomic, and a power cut can undo the latest ones.
+/// atomic, and a power cut can undo the latest ones. Each checksum also covers the previous one, as in SQLite's WAL. Otherwise a
+/// power cut could bring back a discarded record behind newer ones.
 enum DatabaseFile {
+    /// The position after a record.
+    struct End {
+        var offset: Int = 0
+        var checksum: UInt32 = 0
+
+        fileprivate func following(_ payload: [UInt8]) -> End {
+            var writer: ByteWriter = ByteWriter(payload)
+            writer.write(checksum)
+            return End(
+                offset: offset + paddedLength(of: payload),
+                checksum: CRC32C.checksum(writer.bytes, in: writer.bytes.indices))
+        }
+    }
+
     struct Contents {
         var records: [DatabaseRecord] = []
-        /// The offset after the last intact record.
-        var length: Int = 0
+        /// The end of the last intact record.
+        var end: End = End()
     }
 
     static let directory: String = "machine"
@@ -77,16 +92,16 @@ enum DatabaseFile {
 
     static func contents(of bytes: [UInt8]) -> Contents {
         var contents: Contents = Contents()
-        while contents.length < bytes.count {
-            var reader: ByteReader = ByteReader(bytes, in: contents.length..<bytes.count)
+        while contents.end.offset < bytes.count {
+            var reader: ByteReader = ByteReader(bytes, in: contents.end.offset..<bytes.count)
             guard let count = try? reader.read(UInt32.self), count > 0,
                 let checksum = try? reader.read(UInt32.self),
                 let payload = try? reader.read(count: Int(count)),
-                CRC32C.checksum(payload, in: payload.indices) == checksum,
+                case let end = contents.end.following(payload), end.checksum == checksum,
                 let record = try? DatabaseRecord(payload)
             else { break }
             contents.records.append(record)
-            contents.length += paddedLength(of: payload)
+            contents.end = end
         }
         return contents
     }
@@ -99,24 +114,25 @@ enum DatabaseFile {
         var bytes: [UInt8] = []
         _ = try disk.read(file, at: 0, count: disk.size(of: file), into: &bytes)
         let contents: Contents = contents(of: bytes)
-        if contents.length < bytes.count {
-            try disk.truncate(file, to: contents.length)
+        if contents.end.offset < bytes.count {
+            try disk.truncate(file, to: contents.end.offset)
             try disk.sync(file)
         }
         return contents
     }
 
-    /// Writes a record, and returns the offset of the next one.
-    static func write(_ payload: [UInt8], at offset: Int, on disk: SimulatedDisk) throws -> Int {
+    /// Writes a record, and returns its end.
+    static func write(_ payload: [UInt8], at start: End, on disk: SimulatedDisk) throws -> End {
+        let end: End = start.following(payload)
         var writer: ByteWriter = ByteWriter()
         writer.write(UInt32(payload.count))
-        writer.write(CRC32C.checksum(payload, in: payload.indices))
+        writer.write(end.checksum)
         writer.bytes += payload
         writer.bytes += [UInt8](repeating: 0, count: paddedLength(of: payload) - writer.bytes.count)
         let file: FileHandle = try disk.open(path, .update)
         defer { disk.close(file) }
-        try disk.write(file, at: offset, writer.bytes)
-        return offset + writer.bytes.count
+        try disk.write(file, at: start.offset, writer.bytes)
+        return end
     }
 
     static func sync(on disk: SimulatedDisk) throws {

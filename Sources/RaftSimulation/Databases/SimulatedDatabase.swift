@@ -23,8 +23,8 @@ final class SimulatedDatabase: MigratingStateMachine, TimerStateMachine {
     private var timers: [UInt64] = []
     private var metadata: [Int64: [UInt8]] = [:]
     private var hash: UInt64 = 0
-    /// The offset of the next transaction in the file.
-    private var fileLength: Int = 0
+    /// The place of the next transaction in the file.
+    private var fileEnd: DatabaseFile.End = DatabaseFile.End()
     private let site: DatabaseSite?
 
     private static let rowsPerPart: Int = 16
@@ -38,7 +38,7 @@ final class SimulatedDatabase: MigratingStateMachine, TimerStateMachine {
         try site.enter(.open)
         let contents: DatabaseFile.Contents = try site.access { try DatabaseFile.open(on: $0) }
         contents.records.forEach(add)
-        fileLength = contents.length
+        fileEnd = contents.end
     }
 
     private func add(_ record: DatabaseRecord) {
@@ -97,8 +97,8 @@ final class SimulatedDatabase: MigratingStateMachine, TimerStateMachine {
             try site.enter(.commit)
             let record: DatabaseRecord = DatabaseRecord(
                 rows: Array(rows[committedCount...]), metadata: metadata)
-            fileLength = try site.access {
-                try DatabaseFile.write(record.encoded, at: fileLength, on: $0)
+            fileEnd = try site.access {
+                try DatabaseFile.write(record.encoded, at: fileEnd, on: $0)
             }
             try site.enter(.afterCommit)
         }
@@ -134,9 +134,9 @@ final class SimulatedDatabase: MigratingStateMachine, TimerStateMachine {
             }
             return
         }
-        var length: Int = try site.access { try DatabaseFile.open(on: $0) }.length
+        var end: DatabaseFile.End = try site.access { try DatabaseFile.open(on: $0) }.end
         while let part = try nextPart() {
-            length = try site.access { try DatabaseFile.write(part, at: length, on: $0) }
+            end = try site.access { try DatabaseFile.write(part, at: end, on: $0) }
             try site.enter(.restore)
         }
     }

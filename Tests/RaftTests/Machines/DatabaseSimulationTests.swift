@@ -13,8 +13,12 @@ struct DatabaseSimulationTests {
         return (first, count)
     }()
 
-    /// Together, these seeds find the mutants in `durable_machines.toml`. In the last, a lone member replays a skipped command.
-    @Test(arguments: [(UInt64(1), false), (2, false), (11, false), (1, true), (726_102_837, false)])
+    /// Together, these seeds find the mutants in `durable_machines.toml`. In 726,102,837, a lone member replays a skipped
+    /// command. In 497,027,510, a power cut brings back records that the database had discarded.
+    @Test(arguments: [
+        (UInt64(1), false), (2, false), (11, false), (1, true), (726_102_837, false),
+        (497_027_510, true),
+    ])
     func `durable machines survive the faults of chosen seeds`(seed: UInt64, isHosted: Bool) {
         let report = DatabaseRun.run(seed: seed, isHosted: isHosted)
         #expect(report.failure == nil, "\(report)")
