@@ -50,6 +50,9 @@ package final class TransactionTable {
 
     var isFull: Bool { locks.byteCount + decisionBytes > TransactionLimits.openBytes }
 
+    /// True if this group refuses to lock or decide for the transaction, for example after an `abort`.
+    package func hasEnded(_ id: TransactionID) -> Bool { ended.mayContain(id) }
+
     package func isDecided(_ id: TransactionID) -> Bool { open[id] != nil }
 
     /// The start of the oldest transaction that keeps one of some slots from moving; nil if there is none.

@@ -209,6 +209,8 @@ package final class LockQueue {
         case .prepare(let step) where step.predecessor != nil: nil
         case .prepare(let step):
             (.step(takesLocks: true, waits: step.waits), CommandKeys(names: step.part.keys))
+        // A transaction that has lost its lock here may still have locks in later groups, so waiting could deadlock.
+        case .decide(let step) where table?.hasEnded(step.id) == true: nil
         case .decide(let step) where table?.locks[step.id] == nil:
             (
                 .step(takesLocks: step.identity.isSome, waits: step.waits),
