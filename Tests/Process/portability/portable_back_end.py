@@ -3,7 +3,7 @@
 
 It runs `swift test`, the README's commands, the kill test and the power-cut test, and the fault test
 in a cluster that also has members on the Linux back end. A trace of three members shows none of the
-system calls that only Linux has.
+system calls that only Linux has, apart from those of libdispatch, on which Swift's tasks run.
 """
 
 # [test]
@@ -32,8 +32,11 @@ from script import run, say
 environment.require_tools("strace")
 
 STEPS = ("unit_tests", "readme", "trace", "kills", "power_cut", "faults")
-#: The beginnings of their names. The C library and the Swift runtime call none of them.
-LINUX_CALLS = re.compile("epoll|eventfd|signalfd|pidfd|memfd|accept4|fallocate|preadv2")
+#: The beginnings of their names.
+LINUX_CALLS = "epoll|eventfd|signalfd|pidfd|memfd|accept4|fallocate|preadv2"
+#: A traced call, and the stack frames of the C library's wrapper and of its caller. A wait that the
+#: exit ends has no stack, but the call that created its descriptor does.
+CALL = re.compile(r"^(\w+)\(.*\n((?: > .*\n){2})", re.MULTILINE)
 #: In seconds. Traced debug builds are slow.
 TIMEOUT = 120
 
@@ -66,12 +69,16 @@ class PortableBuild:
 
 
 def system_calls(kvd: str) -> set[str]:
-    """The calls of three members that start, serve, reload, take a snapshot and stop."""
+    """The calls of three members that start, serve, reload, take a snapshot and stop.
+
+    Only `fsync` and Linux's own calls are traced. Those that libdispatch makes are left out.
+    """
+    strace = ["strace", "-D", "-ff", "-k", "--seccomp-bpf", f"--trace=/^(fsync|{LINUX_CALLS})"]
     with Cluster() as cluster:
         for member in cluster.members:
             # With -D, the member stays the child of this process and gets its signals.
             trace = cluster.folder / f"trace-{member.id}"
-            member.command = ["strace", "-D", "-f", "-o", str(trace), kvd]
+            member.command = [*strace, "-o", str(trace), kvd]
             member.environment |= {IO_THREADS: "2", "KVD_ELECTION_TIMEOUT": "2000"}
         cluster.start(TIMEOUT)
         for member in cluster.members:
@@ -83,15 +90,13 @@ def system_calls(kvd: str) -> set[str]:
             code = member.terminate(TIMEOUT)
             expect(code == 0, f"member {member.id} exited with {code} on SIGTERM")
         traces = "".join(p.read_text(errors="replace") for p in cluster.folder.glob("trace-*"))
-    return set(re.findall(r"^\d+ +(\w+)\(", traces, re.MULTILINE))
+    return {name for name, frames in CALL.findall(traces) if "(_dispatch_" not in frames}
 
 
 def check_trace(portable: str) -> None:
     calls = system_calls(portable)
-    expect({"poll", "ppoll"} & calls and "fsync" in calls, f"the trace has only {sorted(calls)}")
-    found = sorted(filter(LINUX_CALLS.match, calls))
-    expect(not found, f"the portable back end calls {found}")
-    found = sorted(filter(LINUX_CALLS.match, system_calls(binary("kvd"))))
+    expect(calls == {"fsync"}, f"the portable back end calls {sorted(calls)}")
+    found = sorted(system_calls(binary("kvd")) - calls)
     expect("epoll_ctl" in found, f"the same trace of the Linux back end has only {found}")
     say(f"only the Linux back end calls {', '.join(found)}")
 
