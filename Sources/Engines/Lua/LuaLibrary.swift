@@ -53,7 +53,11 @@ public struct LuaLibrary: Sendable {
         throws(LuaSyntaxError)
     {
         let head = text.prefix { $0 != ASCII.lineFeed }
-        name = try Self.name(in: String(decoding: head, as: UTF8.self))
+        if let plain = Self.plainName(in: head) {
+            name = plain
+        } else {
+            name = try Self.name(in: String(decoding: head, as: UTF8.self))
+        }
         // The declaration replaces the first line, so that the others keep their numbers.
         func source(after declaration: String, locals: Int) -> Source {
             Source(
@@ -90,6 +94,13 @@ public struct LuaLibrary: Sendable {
         text.indices.contains {
             text[$0] == UInt8(ascii: "s") && text[$0...].starts(with: "server".utf8)
         }
+    }
+
+    /// The name in a first line of the usual form, without the cost of splitting Unicode text.
+    private static func plainName(in head: ArraySlice<UInt8>) -> String? {
+        let opening: String.UTF8View = "#!lua name=".utf8
+        guard head.starts(with: opening) else { return nil }
+        return try? name(Array(head.dropFirst(opening.count)), of: "Library")
     }
 
     private static func name(in head: String) throws(LuaSyntaxError) -> String {

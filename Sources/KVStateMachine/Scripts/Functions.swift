@@ -225,16 +225,24 @@ extension KVStore {
     /// Answers `FUNCTION LIST`, `FUNCTION STATS` or `FUNCTION DUMP` outside the log.
     /// - Parameter arguments: In their log format.
     package func describeFunctions(_ command: CommandID, arguments: [UInt8]) -> KVReply {
-        answerUnlogged(command, arguments) { call throws(KVError) in
-            if try FunctionTransfer.isDump(call) {
-                return FunctionTransfer.dump(scripting.libraries)
+        unsafe arguments.withUnsafeBytes { bytes -> KVReply in
+            var call: CommandCall = unsafe CommandCall(command, ByteView(bytes), now: 0)
+            (call.isLogged, call.semantics) = (false, semantics)
+            do throws(KVError) {
+                return try describeFunctions(&call)
+            } catch {
+                return .error(error)
             }
-            switch try FunctionRequest(&call) {
-            case .list(let pattern, let withCode):
-                return try FunctionRequest.list(matching: pattern, withCode: withCode, in: self)
-            case .statistics: return FunctionRequest.statistics(of: scripting.libraries)
-            case .load, .delete, .flush: throw .syntax
-            }
+        }
+    }
+
+    private func describeFunctions(_ call: inout CommandCall) throws(KVError) -> KVReply {
+        if try FunctionTransfer.isDump(call) { return FunctionTransfer.dump(scripting.libraries) }
+        switch try FunctionRequest(&call) {
+        case .list(let pattern, let withCode):
+            return try FunctionRequest.list(matching: pattern, withCode: withCode, in: self)
+        case .statistics: return FunctionRequest.statistics(of: scripting.libraries)
+        case .load, .delete, .flush: throw .syntax
         }
     }
 }

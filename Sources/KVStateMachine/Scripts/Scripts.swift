@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 enum ScriptCommands: CommandFamily {
+    /// The number of `SCRIPT`.
+    static var cacheNumber: UInt16 { 304 }
+    fileprivate static var maximumDigestBytes: Int { 1 << 20 }
+
     static let all: [CommandSpec] = [
         run(
             300, "eval", since: "2.6.0", "Run a Lua script",
@@ -18,7 +22,7 @@ enum ScriptCommands: CommandFamily {
             "Run a cached read-only script by its SHA-1",
             syntax: "sha1 key-count [key ...] [argument ...]", named),
         .storeWrite(
-            304, "script", -2, .noscript, .scripting, since: "2.6.0",
+            cacheNumber, "script", -2, .noscript, .scripting, since: "2.6.0",
             "Manage the script cache",
             syntax: """
                 LOAD script
@@ -147,7 +151,7 @@ extension CommandCall {
         switch word.lowercased() {
         case "load" where count == 1: return .load(next())
         case "exists" where !isEmpty:
-            guard arguments.count <= 1 << 20 else {
+            guard arguments.count <= ScriptCommands.maximumDigestBytes else {
                 throw KVError(
                     "TOOLARGE SCRIPT EXISTS takes at most 1 MiB of digests; send fewer at a time")
             }
@@ -185,12 +189,13 @@ extension ScriptCommands {
 
 extension KVStore {
     /// Answers `SCRIPT EXISTS` outside the log.
-    /// - Parameter arguments: In their log format.
-    package func findScripts(_ command: CommandID, arguments: [UInt8]) -> KVReply {
-        answerUnlogged(command, arguments) { call throws(KVError) in
-            guard case .exists = try call.scriptRequest() else { throw .syntax }
-            return findScripts(namedIn: &call)
-        }
+    /// - Returns: nil for any other command.
+    func findScripts(askedBy call: CommandCall) -> KVReply? {
+        var rest: CommandCall = call
+        guard call.command.spec.number == ScriptCommands.cacheNumber, rest.take("EXISTS"),
+            !rest.isEmpty, call.arguments.count <= ScriptCommands.maximumDigestBytes
+        else { return nil }
+        return findScripts(namedIn: &rest)
     }
 
     fileprivate func findScripts(namedIn call: inout CommandCall) -> KVReply {
@@ -203,21 +208,5 @@ extension KVStore {
             replies.append(.integer(isThere ? 1 : 0))
         }
         return .array(replies)
-    }
-
-    /// Calls `body` for a subcommand of `SCRIPT` or `FUNCTION` that only reads.
-    func answerUnlogged(
-        _ command: CommandID, _ arguments: [UInt8],
-        _ body: (inout CommandCall) throws(KVError) -> KVReply
-    ) -> KVReply {
-        unsafe arguments.withUnsafeBytes { bytes -> KVReply in
-            var call: CommandCall = unsafe CommandCall(command, ByteView(bytes), now: 0)
-            (call.isLogged, call.semantics) = (false, semantics)
-            do throws(KVError) {
-                return try body(&call)
-            } catch {
-                return .error(error)
-            }
-        }
     }
 }

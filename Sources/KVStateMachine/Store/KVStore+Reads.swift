@@ -35,6 +35,7 @@ extension KVStore {
     private func answerSlowly(_ call: inout CommandCall) -> KVAnswer {
         if case .storeRead(_, let read) = call.command.spec.action { return read(self, call) }
         guard case .read(_, let read) = call.command.spec.action else {
+            if let found = findScripts(askedBy: call) { return .reply(found) }
             return TransactionReading.answer(call, in: self)
         }
         let answer: KVAnswer = databases.read(call.command.database) { $0.answer(read, &call) }

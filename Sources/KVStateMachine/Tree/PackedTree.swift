@@ -248,6 +248,9 @@ extension PackedTree {
         var index = branch.index
         var first = places.lowerBound - branch.start
         var left = places.count
+        for inner in index..<node.branch(holding: places.upperBound - 1).index {
+            node.branches[inner].prefetchForRemoval()
+        }
         while left > 0 {
             let count = node.branches[index].extent.count
             let taken = min(left, count - first)

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import CSwiftRaftChecksum
+
 extension TreeNode {
     /// A child node, with a summary that saves its parent from visiting it.
     ///
@@ -21,6 +23,12 @@ extension TreeNode {
         /// Updates the summary after the node has changed.
         @inline(__always)
         mutating func refresh() { (word, extent, contents) = node.withoutCounting { $0.summary } }
+
+        /// Starts to load the memory that freeing the node will touch.
+        func prefetchForRemoval() {
+            unsafe cchecksum_prefetch(Unmanaged.passUnretained(node).toOpaque(), 112)
+            contents[0..<min(contents.count, 1)].prefetch()
+        }
 
         /// Whether the summary matches the node.
         var isCurrent: Bool {

@@ -254,14 +254,6 @@ final class RequestRunner {
             pubSub.confirm(ticket)
         case .watchChanges(let request): watchers.begin(request, ticket)
         case .track(let settings): tracking.start(settings, ticket)
-        case .findScripts(let command):
-            guard mayRead(client) else { return .wait }
-            let arguments: [UInt8] = unsafe Array(bytes)
-            reads.add(for: ticket, .linearizable, byteCount: arguments.count) { store in
-                let reply: KVReply = store.findScripts(command, arguments: arguments)
-                if case .error = reply { return ticket.send(.output(reply)) }
-                ticket.answer { $0.append(reply, to: &$1) }
-            }
         case .batched(let request):
             return client.startBatched(limit: member.options.assuredBytes) {
                 admin.start(request, ticket)

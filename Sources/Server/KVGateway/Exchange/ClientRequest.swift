@@ -2,7 +2,7 @@
 
 /// A subcommand of `CLIENT` that concerns the connections of all front ends.
 package enum ClientRequest {
-    case survey(ClientSurvey)
+    indirect case survey(ClientSurvey)
     case pause(ClientPause, milliseconds: UInt64)
     case unpause
 }

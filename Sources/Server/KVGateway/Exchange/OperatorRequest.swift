@@ -18,7 +18,7 @@ package enum OperatorRequest {
     /// Starts a snapshot, and replies with this status at once.
     case saveInBackground(reply: String)
     case lastSave
-    case wait(DurabilityRequest)
+    indirect case wait(DurabilityRequest)
     case memory(MemoryQuestion)
 }
 

@@ -95,7 +95,9 @@ extension LogCommand {
 }
 
 /// The parts of a ``Request`` that own memory. Few requests have any, and without them a request is cheap to copy.
-package indirect enum RequestDetails {
+///
+/// The large cases of the enums within are indirect, so that the small ones need no allocation.
+package enum RequestDetails {
     case log(LogDetails)
     case other(OtherRequest)
 }
@@ -171,22 +173,20 @@ package enum CommandIdentity {
 package enum OtherRequest {
     case session(SessionOperation)
     /// The bytes are the whole command.
-    case blocking(LogCommand, LogDetails?, BlockingRequest, isStale: Bool)
+    indirect case blocking(LogCommand, LogDetails?, BlockingRequest, isStale: Bool)
     /// The same for a command with keys in other groups too, which is not run.
-    case turn(LogCommand, BlockingRequest, TurnRequest)
+    indirect case turn(LogCommand, BlockingRequest, TurnRequest)
     /// Waits in the ``LockQueue`` for the command in its bytes, which is not run. See ``KeyReservation``.
     case reserve
     /// Replies with ``Reply/revisions(_:)``.
-    case revisions(database: UInt8, keys: [[UInt8]], ReadConsistency)
+    indirect case revisions(database: UInt8, keys: [[UInt8]], ReadConsistency)
     /// The bytes are commands. See `PipelineCost`.
     case measure(replyBytes: UInt32)
     case subscribe(Topic, [[UInt8]])
     case unsubscribe(Topic, [[UInt8]])
-    case watchChanges(WatchRequest)
-    case track(TrackingSettings)
-    /// `SCRIPT EXISTS`. The bytes are its arguments.
-    case findScripts(CommandID)
-    case export(ExportOptions, ReadConsistency)
+    indirect case watchChanges(WatchRequest)
+    indirect case track(TrackingSettings)
+    indirect case export(ExportOptions, ReadConsistency)
     case admin(AdminRequest)
     /// An admin request that is answered as soon as it starts. The bytes are the command's words, for the slow log.
     case batched(AdminRequest)
@@ -200,7 +200,7 @@ package enum OtherRequest {
         case .blocking(let command, _, _, _): command.id.kind != .read
         case .admin(let request): request.mayWrite
         case .turn, .reserve, .revisions, .measure, .subscribe, .unsubscribe, .watchChanges, .track,
-            .findScripts, .export, .batched, .inquiry:
+            .export, .batched, .inquiry:
             false
         }
     }
@@ -260,7 +260,7 @@ package enum AdminRequest {
     /// nil for this member.
     case canStop(MemberID?)
     indirect case relay(RelayedQuestion, to: MemberID)
-    case groups(GroupRequest)
+    indirect case groups(GroupRequest)
     case changeMembers([MembershipChange])
     case transferLeadership(to: MemberID?)
     case skipCommand(CommandPosition)
@@ -268,7 +268,7 @@ package enum AdminRequest {
     case startScrub, scrubStatus
     case clockStatus, correctClock
     indirect case region(RegionRequest)
-    case readSnapshot(LogIndex, offset: Int, count: Int)
+    indirect case readSnapshot(LogIndex, offset: Int, count: Int)
     /// A part of a ``BackupDownload``.
     case readBackup(offset: Int, count: Int)
     case getConfig(patterns: [[UInt8]])
@@ -281,7 +281,7 @@ package enum AdminRequest {
     case resetRefusals
     case clients(ClientRequest)
     /// `CLIENT LIST` for all members. The others parse its words again.
-    case clientsOfCluster(ClientSurvey, words: [[UInt8]])
+    indirect case clientsOfCluster(ClientSurvey, words: [[UInt8]])
     case unblock(clientID: UInt64, withError: Bool)
 
     /// See ``OtherRequest/mayWrite``. Skipping a command and transferring leadership must work while reads do not.

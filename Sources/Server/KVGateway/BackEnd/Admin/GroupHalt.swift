@@ -59,7 +59,7 @@ extension Request {
         case .other:
             guard case .other(let other) = details else { return false }
             switch other {
-            case .session, .findScripts, .turn, .reserve: return true
+            case .session, .turn, .reserve: return true
             case .inquiry(let shared): return shared.inquiry.readsStore
             case .blocking(_, _, _, let isStale): return !isStale
             case .revisions(_, _, let consistency): return consistency != .stale

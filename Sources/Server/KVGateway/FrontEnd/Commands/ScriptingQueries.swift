@@ -16,10 +16,10 @@ enum ScriptingQueries {
             connection.routing?.isIdle != false, arguments.extent <= RequestHistory.longestRequest,
             context.view.supports(StoreFeature.redis8Commands.version)
         else { return nil }
-        if arguments.matches(0, "SCRIPT"), arguments.matches(1, "EXISTS") {
+        if arguments.count > 2, arguments.matches(0, "SCRIPT"), arguments.matches(1, "EXISTS") {
             let start: Int = context.outbox.payload.bytes.count
             EncodedArguments.write(arguments, from: 1, to: &context.outbox.payload)
-            connection.send(.other, .other(.findScripts(id)), from: start, .read)
+            connection.send(.read(id, .linearizable), from: start, .read)
             connection.routing?.hasDirectoryCommand = true
             return .done
         }
