@@ -32,6 +32,10 @@ import Testing
         return (client.answer, batchCount - batches, harness.statistics.readRounds - reads)
     }
 
+    @Test func `carry their details in three words`() {
+        #expect(MemoryLayout<RequestDetails?>.size <= 24)
+    }
+
     @Test(arguments: [
         "LASTSAVE", "ROLE", "SLOWLOG LEN", "SLOWLOG RESET", "COMMANDLOG GET 1 SLOW",
         "LATENCY LATEST", "LATENCY RESET", "MEMORY DOCTOR", "MEMORY PURGE", "CONFIG GET maxmemory",

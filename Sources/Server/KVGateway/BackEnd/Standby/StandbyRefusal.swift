@@ -10,7 +10,8 @@ extension Request {
     func refusal(onStandby member: MemberState, _ details: RequestDetails?) -> String? {
         let isRead: Bool
         switch body {
-        case .read: isRead = true
+        // `SCRIPT EXISTS` has no stale form, so the advice for reads would not help.
+        case .read(let command, _): isRead = !command.isScripting
         case .log(let command): isRead = command.readConsistency != nil
         case .other:
             if case .other(.inquiry(let shared)) = details, case .users = shared.inquiry {
