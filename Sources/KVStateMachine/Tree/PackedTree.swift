@@ -248,9 +248,7 @@ extension PackedTree {
         var index = branch.index
         var first = places.lowerBound - branch.start
         var left = places.count
-        for inner in index..<node.branch(holding: places.upperBound - 1).index {
-            node.branches[inner].prefetchForRemoval()
-        }
+        node.prefetchForRemoval(index..<node.branch(holding: places.upperBound - 1).index)
         while left > 0 {
             let count = node.branches[index].extent.count
             let taken = min(left, count - first)
@@ -315,7 +313,8 @@ extension PackedTree {
     }
 
     private func drop(_ node: TreeNode) {
-        if node.extent.bytes > RemovedNodes.bytesFreedAtOnce { removed.append(node) }
+        if node.extent.bytes > RemovedNodes.bytesFreedAtOnce { return removed.append(node) }
+        node.prefetchForRemoval(node.branches.indices)
     }
 
     /// Merges all elements into one page if the collection is small.

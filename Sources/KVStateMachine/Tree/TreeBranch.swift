@@ -24,12 +24,6 @@ extension TreeNode {
         @inline(__always)
         mutating func refresh() { (word, extent, contents) = node.withoutCounting { $0.summary } }
 
-        /// Starts to load the memory that freeing the node will touch.
-        func prefetchForRemoval() {
-            unsafe cchecksum_prefetch(Unmanaged.passUnretained(node).toOpaque(), 112)
-            contents[0..<min(contents.count, 1)].prefetch()
-        }
-
         /// Whether the summary matches the node.
         var isCurrent: Bool {
             let now = node.summary
@@ -44,6 +38,21 @@ extension TreeNode {
             all.reserveCapacity(parts.reduce(0) { $0 + $1.count })
             for part in parts { all.append(contentsOf: part) }
             return all
+        }
+    }
+
+    /// Starts to load the memory that freeing some children will touch: each node, the allocator's headers around it, and its page.
+    func prefetchForRemoval(_ children: Range<Int>) {
+        unsafe branches[children].withUnsafeBufferPointer { branches in
+            guard let first = branches.baseAddress else { return }
+            for index in branches.indices {
+                // This reads the address in `node`, the first field. To retain the node would mean waiting for its memory.
+                let node: UnsafeRawPointer = unsafe UnsafeRawPointer(first + index).load(
+                    as: UnsafeRawPointer.self)
+                unsafe cchecksum_prefetch(node - 16, 144)
+                let contents: ByteView = unsafe (first + index).pointee.contents
+                contents[0..<min(contents.count, 1)].prefetch()
+            }
         }
     }
 

@@ -12,6 +12,8 @@ struct CommandStatistics {
         var rejected: UInt64 = 0
         var failed: UInt64 = 0
         var histogram = LatencyHistogram()
+
+        var isUsed: Bool { calls | rejected | failed != 0 }
     }
 
     /// `latency-tracking`
@@ -46,7 +48,7 @@ struct CommandStatistics {
     }
 
     mutating func reset() {
-        figures = figures.map { _ in Figures() }
+        for index in figures.indices where figures[index].isUsed { figures[index] = Figures() }
         errors = [:]
     }
 
