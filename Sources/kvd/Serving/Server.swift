@@ -223,7 +223,7 @@ final class Server: @unchecked Sendable {
                 .info, "starting kvd",
                 [
                     "version": KVD.version, "member": id, "data_dir": options.dataDirectory,
-                    "io_threads": threads.count,
+                    "io_threads": threads.count, "multiplexing_api": HostSystem.multiplexingAPI,
                 ])
             warnOfLimits()
         }
