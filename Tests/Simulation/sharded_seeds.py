@@ -17,14 +17,14 @@
 # arguments.soak = "--first {seed} --seeds 200 --scale"
 #
 # [variant.careless]
-# seconds = 30
-# arguments.nightly = "--profile careless --first {seed} --seeds 20"
+# seconds = 60
+# arguments.nightly = "--profile careless --first {seed} --seeds 40"
 # arguments.release = "--profile careless --first {seed} --seeds 40"
 # arguments.soak = "--profile careless --first {seed} --seeds 200"
 #
 # [variant.databases]
-# seconds = 30
-# arguments.nightly = "--profile databases --first {seed} --seeds 20"
+# seconds = 60
+# arguments.nightly = "--profile databases --first {seed} --seeds 40"
 # arguments.release = "--profile databases --first {seed} --seeds 40"
 # arguments.soak = "--profile databases --first {seed} --seeds 200"
 #
