@@ -88,8 +88,9 @@ struct Keyboard {
     /// Leaves the terminal as it was found; harmless at any time.
     static func rest() {
         guard let mode = mode.withLock({ $0.take() }) else { return }
-        Console.write("\u{1b}[?2004l", to: .standardOutput)
+        // The mode comes first, so that Ctrl-C is a signal again for whoever has seen the mark.
         mode.end()
+        Console.write("\u{1b}[?2004l", to: .standardOutput)
     }
 }
 
