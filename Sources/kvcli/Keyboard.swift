@@ -88,7 +88,7 @@ struct Keyboard {
     /// Leaves the terminal as it was found; harmless at any time.
     static func rest() {
         guard let mode = mode.withLock({ $0.take() }) else { return }
-        // The mode comes first, so that Ctrl-C is a signal again for whoever has seen the mark.
+        // Restore the mode first, so that Ctrl-C raises a signal once bracketed paste is off.
         mode.end()
         Console.write("\u{1b}[?2004l", to: .standardOutput)
     }

@@ -46,7 +46,7 @@ extension TreeNode {
         unsafe branches[children].withUnsafeBufferPointer { branches in
             guard let first = branches.baseAddress else { return }
             for index in branches.indices {
-                // This reads the address in `node`, the first field. To retain the node would mean waiting for its memory.
+                // This reads the address in `node`, the first field. Retaining the node would stall on a cache miss.
                 let node: UnsafeRawPointer = unsafe UnsafeRawPointer(first + index).load(
                     as: UnsafeRawPointer.self)
                 unsafe cchecksum_prefetch(node - 16, 144)

@@ -110,6 +110,7 @@ def check_progress(member):
     member.start()
     record = wait_logged(member, "loading data from disk", level="info")
     expect(records(member)[0]["message"] == "starting kvd", "the log does not start with the start")
+    expect(records(member)[0].get("multiplexing_api") in ("epoll", "poll"), "no back end is named")
     expect(member.info("persistence", 5)["loading"] == "1", "INFO does not report the loading")
     wait_logged(member, "recovered the log")
     member.kill()
